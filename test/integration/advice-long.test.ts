@@ -37,7 +37,7 @@ interface Stage {
 const asAdmin = 'export MESETA_CONFIG=/srv/meseta/config.toml;'
 const onH1 = (line: string) => h1.run(`${asAdmin} ${line}`)
 const tokenOf = async (name: string) =>
-  (await onH1(`meseta security token ${name} --dir /srv/meseta`)).trim()
+  (await onH1(`meseta security token ${name} --operator --dir /srv/meseta`)).trim()
 const masterFiles = '/run/disk/files/var/lib/meseta/server/master'
 
 /** Signals the node of a test host whose name begins like this. */

@@ -172,7 +172,7 @@ To give a team a quota and a member, run these here. The second prints her login
   ${meseta} team member add NAME PERSON
 
 The web UI is at ${webAddress(host)}
-To sign in to the web UI: meseta security token NAME${dirFlag(host)}
+To sign in to the web UI: meseta security token NAME --operator${dirFlag(host)}
 Next, on this host: ${meseta} status
 `)
 }
