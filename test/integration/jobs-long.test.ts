@@ -191,10 +191,12 @@ after = "second"`
     assert.is((await waiting.ended).code, code, waiting.stderr)
     assert.match(waiting.stderr, code === 0 ? 'run 1 of last finished' : 'last did not run')
     const late = await meseta('job', 'wait', 'last')
-    assert.is(late.code, 0, late.stderr)
+    assert.is(late.code, code, late.stderr)
     assert.is(late.stderr.includes('last did not run after run 2 of first'), code === 1)
     assert.is((await meseta('job', 'status', 'last')).stdout, code ? 'failed\n' : 'success\n')
   }
+  const changed = await meseta('job', 'run', '-e', 'DRY_RUN=1', at('graph.toml'))
+  assert.match(changed.stderr, '--env: cannot change the jobs that')
 })
 
 test(

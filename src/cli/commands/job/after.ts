@@ -76,7 +76,7 @@ export async function parentStates(
 
 /**
  * Whether a job that is meant by its name has missed the last round, so that a wait which had begun
- * during that round would have failed. Warns if so.
+ * during that round would have failed. Says so.
  */
 export async function missedRound(
   client: ClusterClient,
@@ -93,7 +93,7 @@ export async function missedRound(
     )
     if (later === undefined) continue
     terminal.note(
-      `warning: ${name} did not run after run ${later.number} of ${ancestor}, which ${stateText(later)}. Its last result is from an earlier round. To see why: meseta job info ${name}`,
+      `${name} did not run after run ${later.number} of ${ancestor}, which ${stateText(later)}. To see why: meseta job info ${name}. For the result of an earlier round: meseta job wait ${name} ${last.number}`,
     )
     return true
   }

@@ -1,9 +1,8 @@
 /** The options of `job run` that become fields of the job. Pure. */
-import { isDeepStrictEqual } from 'node:util'
+import Type from 'typebox'
 import { usage } from '../../../base/command-error.ts'
 import * as option from '../../../settings/option.ts'
-import type { SettingSchema } from '../../../settings/setting-types.ts'
-import type { Values } from '../../../settings/settings.ts'
+import { type Sources, section, type Values } from '../../../settings/settings.ts'
 import { documentSettings, readOptions } from '../../../submit/tasks/document.ts'
 import { job as jobField } from '../../../workloads/spec.ts'
 
@@ -45,11 +44,19 @@ export const jobSettings = {
 
 type Described = Values<typeof jobSettings>
 
-export function describesJob(options: Described): boolean {
-  return Object.entries(jobSettings).some(
-    ([key, schema]) =>
-      !isDeepStrictEqual(options[key as keyof Described], (schema as SettingSchema).default),
-  )
+/**
+ * Without its options, the job would do something else than the user wants. Settings from a file or a
+ * variable serve many calls, so they do not count.
+ * @throws CommandError USAGE
+ */
+export function refuseFieldsBeside(file: string, { flags }: Sources): void {
+  const { settings } = section(undefined, Type.Object(jobSettings))
+  const typed = settings.map(({ flag }) => flag).filter((flag) => flags.has(flag))
+  if (typed.length > 0)
+    throw usage(
+      `${typed.join(', ')}: cannot change the jobs that ${file} describes`,
+      'Edit the file. To run a job once with other variables: meseta job start NAME VARIABLE=VALUE',
+    )
 }
 
 /**

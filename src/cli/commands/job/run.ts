@@ -38,7 +38,7 @@ import type { JobDocument } from '../../../workloads/spec.ts'
 import { command } from '../../options/command.ts'
 import { checkDependencies, checkParents, dependenciesIn, followRuns } from './after.ts'
 import { PLACEHOLDER, readList, withItem } from './each-line.ts'
-import { described, describesJob, jobSettings } from './fields.ts'
+import { described, jobSettings, refuseFieldsBeside } from './fields.ts'
 
 const shared = { ...connectionSettings, ...outputSettings, ...roleSetting }
 
@@ -121,7 +121,7 @@ export const runCommand = command({
     ...documentHints,
     '--timeout': 'Use --time-limit for a run, or --task-time-limit for each task.',
   },
-  run: async ({ options, operands: [stem = '', ...rest], terminal }) => {
+  run: async ({ options, operands: [stem = '', ...rest], terminal, sources }) => {
     if (/^--?\w/.test(rest[0] ?? ''))
       throw usage(`put ${rest[0]} with the other options: all before ${stem}, or all after it`)
     const words = wordsOf(rest)
@@ -136,10 +136,7 @@ export const runCommand = command({
     const given = isFile
       ? jobsIn(name, terminal)
       : described(name, withGangPort(fromSubmitter({ ...options, after }, terminal)), words)
-    if (isFile && describesJob(options))
-      terminal.note(
-        `warning: ${name} describes the job, so options such as --count and --env are ignored`,
-      )
+    if (isFile) refuseFieldsBeside(name, sources)
     const starts = Object.keys(given).filter((each) => startsNow(given[each] as JobDocument))
     const waits = options.wait || options.results !== ''
     const follows = !isFile && after.length > 0

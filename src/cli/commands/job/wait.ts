@@ -60,8 +60,7 @@ export const waitCommand = clusterCommand({
           `${name} has no run, because it follows other jobs: ${parents.join('; ')}`,
           'Start or retry those, and wait again.',
         )
-      // Only a warning, because scripts rely on the exit code of the run that ended last.
-      await missedRound(client, found, terminal)
+      if (await missedRound(client, found, terminal)) return exitCodes.failure
       for (const run of awaitedRuns(found)) ids.set(`${name} ${run.number}`, idOfRun(name, run))
     }
     const timed = { ...options, timeout_ms: leftMs() }
