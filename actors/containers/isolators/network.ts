@@ -51,6 +51,9 @@ interface NetworkIsolatorConfig extends Pick<Networks, 'configs' | 'plugins'> {
 const program = 'network'
 const variables = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
 const loopbackOnly = 'none'
+/** As in Docker, any user may listen on any port there. In a container, /proc/sys may be read-only. */
+const startScript = `ip link set lo up || exit
+{ echo 0 > /proc/sys/net/ipv4/ip_unprivileged_port_start; } 2> /dev/null || true`
 /** A rule against it would also cut off the VPNs and virtual machines that start later. */
 const forwardingWarning =
   'the network of a task has turned on net.ipv4.ip_forward, so this host routes between all its networks unless its firewall drops forwarded packets, as after "iptables -P FORWARD DROP"'
@@ -85,7 +88,7 @@ export const network: Isolator<NetworkIsolatorConfig> = {
     if (config.joins !== undefined) return join(config.joins, run, ports)
     const namespacePath = namespaceOf(run)
     await writeText(disk, namespacePath, '')
-    const args = [`--net=${namespacePath}`, 'ip', 'link', 'set', 'lo', 'up']
+    const args = [`--net=${namespacePath}`, '/bin/sh', '-c', startScript]
     await runProgram(program, hostCommand('unshare', ...args), context)
     const infos: NetworkInfo[] = []
     const results: PluginResult[] = []
