@@ -62,22 +62,19 @@ async function startMeseta(bench: BenchCluster, nginxPort: number): Promise<Cont
   const execArgv = flags.profile ? ['--cpu-prof', `--cpu-prof-dir=${flags.profile}`] : []
   const listen = ['--listen', `127.0.0.1:${await freePort(0)}`]
   const { pid } = await bench.start('proxy', listen, { execArgv })
-  const configuration = join(bench.directory(), 'nginx.conf')
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
-  writeFileSync(
-    configuration,
-    `daemon off; master_process off; pid nginx.pid; events {}
+  const content = `daemon off; master_process off; pid nginx.pid; events {}
     http {
       access_log off; keepalive_requests 1000000000;
       ${paths.map((name) => `${name}_temp_path .;`).join(' ')}
       server { listen 127.0.0.1:${nginxPort}; return 200 "hello"; }
-    }`,
-  )
+    }`
   const port = await freePort(0)
-  const command = [program('nginx'), '-e', 'stderr', '-p', '.', '-c', configuration]
+  const command = [program('nginx'), '-e', 'stderr', '-p', '.', '-c', 'nginx.conf']
+  const files = { 'nginx.conf': { content } }
   const client = await schedulerClient(bench)
   await applyWork(client, {
-    service: { web: { command, ports: ['http'], route: { listen: port } } },
+    service: { web: { command, files, ports: ['http'], route: { listen: port } } },
   })
   await client.close()
   return { name: 'Meseta', port, pid }

@@ -158,14 +158,9 @@ async function start(bench: BenchCluster, instances: number): Promise<World> {
   await bench.start('proxy', ['--listen', `127.0.0.1:${await freePort(0)}`])
   const port = await freePort(0)
   const directory = bench.directory()
-  const program = join(directory, 'web.mjs')
-  writeFileSync(program, web)
   const document = (text: string) => {
     const path = join(directory, `${text}.json`)
-    writeFileSync(
-      path,
-      JSON.stringify({ service: { web: service(program, text, instances, port) } }),
-    )
+    writeFileSync(path, JSON.stringify({ service: { web: service(text, instances, port) } }))
     return path
   }
   const world = { bench, instances, port, masters, schedulers, agents, document }
@@ -183,8 +178,9 @@ if (text === 'broken') process.exit(7)
 createServer((_, answer) => setTimeout(() => answer.end(text), 5)).listen(Number(process.env.PORT), '127.0.0.1')
 `
 
-const service = (program: string, text: string, count: number, listen: number) => ({
-  command: [process.execPath, program, text],
+const service = (text: string, count: number, listen: number) => ({
+  command: [process.execPath, 'web.mjs', text],
+  files: { 'web.mjs': { content: web } },
   count,
   cpus: 0.1,
   mem: 64,

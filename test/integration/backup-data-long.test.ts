@@ -276,7 +276,7 @@ withPostgres(
     for (const name of ['db', 'wiki']) await run(`service rm ${name}`)
     const recipe = exampleOf('run/databases.md', 'postgresql')
       .replace(/^storage = .*/m, 'storage = "300MB"')
-      .replace('[service.postgresql]', '$&\nuser = "postgres"\nupdate = { healthy_after = 0 }')
+      .replace('[service.postgresql]', '$&\nupdate = { healthy_after = 0 }')
     const start = async (document: string, password: string) => {
       writeFileSync(join(directory, 'postgresql.toml'), document)
       const env = { MESETA_NATS_URL: cluster().natsUrl }

@@ -127,6 +127,7 @@ onHosts('a dump that fails raises the alert, until an attempt succeeds', slow, a
     '/root/db.toml',
     `[service.db]
     command = "exec sleep 900"
+    user = "root"
     update = { healthy_after = 0 }
     backup = { dump = "cat /srv/rows", restore = "cat >/srv/rows" }`,
   )

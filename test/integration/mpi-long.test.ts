@@ -1,6 +1,6 @@
 /** `meseta mpi` with the launchers of Debian's Open MPI and MPICH, over two agents. */
 import { execSync } from 'node:child_process'
-import { accessSync, constants, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { accessSync, chmodSync, constants, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
 import { type Ended, Running } from '../support/meseta.ts'
@@ -88,6 +88,7 @@ for (const { kind, launcher, rank } of implementations) {
 
 test('a script behind its interpreter runs here, with the variables from here', slow, async () => {
   const folder = temporaryDirectory('script')
+  chmodSync(folder, 0o755)
   writeFileSync(join(folder, 'rank.sh'), 'echo "$(pwd -P) $GREETING $OMPI_COMM_WORLD_RANK"')
   const variables = { MESETA_NATS_URL: cluster().natsUrl, GREETING: 'hello' }
   const words = ['mpi', '-n', '2', '-e', 'GREETING', 'sh', relative(here, join(folder, 'rank.sh'))]
@@ -127,6 +128,7 @@ test('the results of a job leave out the downloads that it has not changed', slo
   const pack =
     'mkdir -p env/lib; touch -d @9 env/lib/a env/b env/d; ln -s b env/c; tar -czf env.tgz env'
   execSync(pack, { cwd: folder })
+  chmodSync(folder, 0o755)
   const line =
     'echo new >env/lib/new; echo changed >env/b; cp -p env/lib/a env/old; cp -p env/old env/d'
   const words = ['job', 'run', '--fetch', join(folder, 'env.tgz'), '--results', out, 'fit', line]
@@ -147,6 +149,7 @@ test('the results of a job leave out the downloads that it has not changed', slo
 
 test("a gang runs in the submitter's directory, and knows its first task", slow, async () => {
   const folder = temporaryDirectory('home')
+  chmodSync(folder, 0o777)
   const variables = { MESETA_NATS_URL: cluster().natsUrl, GREETING: 'hello' }
   const words = [
     ...[

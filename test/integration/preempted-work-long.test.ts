@@ -1,5 +1,5 @@
 /** Frameworks with the SDK, `meseta run` and `meseta mpi` give resources back, on real processes. */
-import { writeFileSync } from 'node:fs'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { connectScheduler, type Preemption, TaskRun } from '../../src/framework/index.ts'
 import { clusterFor, type TestCluster } from '../support/cluster.ts'
 import { Running } from '../support/meseta.ts'
@@ -82,8 +82,9 @@ test('"run" warns of a preemption, and says for whom its task was killed', slow,
 })
 
 test('"mpi" runs in a role, and follows its ranks when they start again', slow, async () => {
-  const directory = temporaryDirectory('preempted')
-  const scheduler = begin('start', 'scheduler', '--work-dir', directory)
+  const directory = temporaryDirectory('ranks')
+  chmodSync(directory, 0o777)
+  const scheduler = begin('start', 'scheduler', '--work-dir', temporaryDirectory('preempted'))
   let mpi: Running | undefined
   try {
     await scheduler.says(/became the leading scheduler/)

@@ -1,5 +1,13 @@
 /** `meseta service move`, interrupted while the instance stops, or unknown to a backup. Each test builds on the one before. */
-import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
 import { meseta, Running } from '../support/meseta.ts'
@@ -60,6 +68,7 @@ const letStop = () => writeFileSync(mayStop, '')
 
 test.before(async () => {
   await startScheduler()
+  chmodSync(directory, 0o777)
   const script = join(directory, 'db.sh')
   writeFileSync(
     script,

@@ -1,5 +1,5 @@
 /** The data of a service, while its agent leaves and returns under new ids. */
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { GetAgents, GetHealth } from '../../protocol/operator/index.ts'
 import { clusterFor } from '../support/cluster.ts'
@@ -45,6 +45,7 @@ async function maintain(): Promise<void> {
 
 test('an instance finds its data after maintenance, and so does wipe', async () => {
   const [file, seen] = [join(directory, 'db.toml'), join(directory, 'seen')]
+  chmodSync(directory, 0o777)
   const command = `echo start >>data/starts; cp data/starts ${seen}; exec sleep 300`
   const hasSeen = (text: string) =>
     until(() => readFileSync(seen, 'utf8') === text, { what: text, timeoutMs: 60_000 })
