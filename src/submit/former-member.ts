@@ -31,7 +31,7 @@ export async function formerMemberWarnings(
         `${member} may have copied the login of a task, which works until that task ends. To end them all:`,
         [
           ...services.flatMap(({ name, logins }) =>
-            logins ? `meseta service restart ${name} --keep-images` : [],
+            logins ? `meseta service restart ${name}` : [],
           ),
           ...jobs.flatMap(({ name, logins }) => (logins ? `meseta job stop ${name} --all` : [])),
         ],

@@ -47,6 +47,16 @@ export function isOutdated({ digest, newest }: NewestImage): boolean {
   return newest !== undefined && newest !== digest
 }
 
+/** Only a new instance can tell what its name stands for now, as with an archive that it downloads. */
+export function isUnknown({ newest, problem }: NewestImage): boolean {
+  return newest === undefined && problem === undefined
+}
+
+/** Begins an update to the newest image of each name, as its new instances find it. */
+export async function pullImages(client: ClusterClient, name: string, author: string) {
+  await callScheduler(client, RestartService, { restart_service: { name, author, pull: true } })
+}
+
 /** Begins an update to the newest ones. The other images of the service stay. */
 export async function updateImages(
   client: ClusterClient,
@@ -126,7 +136,7 @@ export async function withImageWarnings(
     const warnings = kept.map(({ name, newest }) => {
       const why =
         newest === undefined ? `even if ${name} has changed` : `although ${name} has changed`
-      const command = `meseta service ${newest === undefined && !isTag(name) ? 'restart' : 'pull'} ${advisedName(client, change.name)}`
+      const command = `meseta service pull ${advisedName(client, change.name)}`
       return `keeps its former image, ${why}. To run the new one: ${command}. To do so in every update, set pull_policy = "always"`
     })
     return kept.length === 0

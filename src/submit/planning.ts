@@ -148,7 +148,7 @@ async function placeWarning(client: ClusterClient, fullName: string, document: S
     if (constraints.broken(host, counts) !== undefined) {
       const name = advisedName(client, fullName)
       const isTied = usesStorage(document) || document.place.same_host !== undefined
-      const command = isTied ? `move ${name} ${index}` : `restart ${name} --keep-images`
+      const command = isTied ? `move ${name} ${index}` : `restart ${name}`
       return `keeps its instances where they run, although its new place does not allow instance ${index} on ${hostname}. To move it: meseta service ${command}`
     }
     counts.add(Object.fromEntries(constraints.attributes.map((a) => [a, host.valueOf(a) ?? ''])))

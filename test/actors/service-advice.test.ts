@@ -35,7 +35,7 @@ test('a new place that an instance breaks gets a warning, whose command moves it
   for (const command of [planWork, applyWork])
     assert.match(
       (await warningsOf(command, { not_on: { host } })).join(),
-      `instance 0 on ${host}. To move it: meseta service restart web --keep-images`,
+      `instance 0 on ${host}. To move it: meseta service restart web`,
     )
   await w.call(restart)
   await w.until(async () => (await w.instances('web')).every((each) => each.hostname !== host))

@@ -195,7 +195,7 @@ test('the admin learns what a former member has applied, and which logins she ma
   })
   assert.equal(await named('bob'), [
     ['job lab/running', 'service lab/ci/api', 'service lab/plain'],
-    ['meseta job stop lab/running --all', 'meseta service restart lab/ci/api --keep-images'],
+    ['meseta job stop lab/running --all', 'meseta service restart lab/ci/api'],
   ])
   await w.stop()
 })

@@ -31,10 +31,7 @@ test('an update warns if it keeps the image of a replaced archive', async () => 
 
 test('it warns of a downloaded archive, unless that comes from a new place', async () => {
   const web = { image: './app.tar', fetch: ['https://files.example/app.tar'] }
-  assert.match(
-    await warningsOf(web, undefined),
-    /even if .*app.tar has changed.*service restart web/,
-  )
+  assert.match(await warningsOf(web, undefined), /even if .*app.tar has changed.*service pull web/)
   assert.is(await warningsOf(web, undefined, { fields: ['fetch'] }), '')
 })
 

@@ -31,7 +31,7 @@ const { path, user, sandbox } = job
 
 /** The only digest that will do. */
 const required = job.fresh || isContentDigest(job.digest) ? undefined : job.digest
-const restartAdvice = 'To take its newest image, run "meseta service restart"'
+const pullAdvice = 'To take its newest image, run "meseta service pull"'
 
 /** Opens a file with the rights of the task's user. */
 const opener: Opener = async (file) => {
@@ -76,7 +76,7 @@ async function fromHost(): Promise<UnpackedImage> {
   const layout = await readFromHost()
   if (required !== undefined && layout.digest !== required)
     throw new ImageError(
-      `${path} on this host is not the image ${required} that the task must run: copy that one here. ${restartAdvice}`,
+      `${path} on this host is not the image ${required} that the task must run: copy that one here. ${pullAdvice}`,
     )
   return record(await imageOf(layout), job.known)
 }
@@ -144,7 +144,7 @@ async function findManifest(
     return { found: newest, isNewest: true }
   const found = await registry.find(wanted).catch((error: Error) => {
     const isGone = newest && error instanceof Refused
-    throw isGone ? new Refused(`${error.message}. ${restartAdvice}`) : error
+    throw isGone ? new Refused(`${error.message}. ${pullAdvice}`) : error
   })
   return { found, isNewest: false }
 }

@@ -6,7 +6,14 @@ import * as option from '../../../settings/option.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { localAuthor } from '../../../submit/applying.ts'
 import { describeService, inAllRoles, roleOf, roleSetting } from '../../../submit/client.ts'
-import { isOutdated, newestImages, shortDigest, updateImages } from '../../../submit/images.ts'
+import {
+  isOutdated,
+  isUnknown,
+  newestImages,
+  pullImages,
+  shortDigest,
+  updateImages,
+} from '../../../submit/images.ts'
 import { exactWorkload, namesInRole, resolveWorkloads } from '../../../submit/names.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
@@ -48,13 +55,15 @@ export const pull = clusterCommand({
     for (const { service, problem } of problems)
       terminal.note(`${service} stays as it is: ${problem}`)
     // Its images may work only together.
-    const outdated = [...new Set(rows.filter(isOutdated).map(({ service }) => service))].filter(
+    const due = rows.filter((each) => isOutdated(each) || isUnknown(each))
+    const outdated = [...new Set(due.map(({ service }) => service))].filter(
       (name) => !dry_run && !problems.some(({ service }) => service === name),
     )
     for (const name of outdated) {
       const warn = await checkRoom(client, name, (await describeService(client, name)).document)
       const own = rows.filter(({ service }) => service === name)
-      await updateImages(client, name, own, localAuthor())
+      if (own.some(isUnknown)) await pullImages(client, name, localAuthor())
+      else await updateImages(client, name, own, localAuthor())
       warn(terminal)
     }
     const role = project && outdated[0] && roleOfName(outdated[0])
@@ -99,7 +108,7 @@ async function servicesOf(client: ClusterClient, project: string): Promise<strin
 
 function changeOf(row: Row): string {
   if (row.problem !== undefined) return 'cannot be looked up'
-  if (row.newest === undefined) return 'only "service restart" can read it again'
+  if (isUnknown(row)) return 'new instances read it again'
   const present = shortDigest(row.digest)
   return isOutdated(row) ? `${present} -> ${shortDigest(row.newest)}` : `${present} is up to date`
 }

@@ -29,7 +29,6 @@ import {
   listVersions,
   roleSetting,
 } from '../../../submit/client.ts'
-import { shortDigest } from '../../../submit/images.ts'
 import { exactWorkload } from '../../../submit/names.ts'
 import { exactName, fieldChanges, noRoomFor, renderFieldChanges } from '../../../submit/planning.ts'
 import { readWork } from '../../../submit/reading.ts'
@@ -130,6 +129,11 @@ export async function follow(
       const line = progressLine(service)
       if (said.get(name) !== line) terminal.out(line)
       said.set(name, line)
+      // No update is left to revert or pause, and nothing will change any more.
+      if (service.failed !== undefined && (isOver || (outcome?.reason ?? 'done') === 'done')) {
+        terminal.note(`For the details: meseta service info ${name}`)
+        return 1
+      }
       const problem = givesUp && (await deadEndOf(client, name, described, startMs))
       if (!problem) continue
       terminal.note(`${name} has no version that worked to return to, and ${problem}`)
@@ -257,33 +261,25 @@ export const restart = clusterCommand({
   operands: '<name>',
   summary: 'Replace all instances step by step, and wait for the result.',
   about:
-    'The new instances get the newest image of each tag, and the current secrets. If they do not work, the update is reverted, and the command exits with 1.',
+    'The new instances keep their images, and get the current secrets. If they do not work, the update is reverted, and the command exits with 1.',
   examples: [
-    ['meseta service restart web', 'even if nothing has changed; see also "service pull"'],
-    ['meseta service restart db --keep-images', 'without upgrading the database'],
+    ['meseta service restart web', 'even if nothing has changed'],
+    ['meseta service pull web', 'to take a newer image instead'],
   ],
   shared: roleSetting,
   own: {
-    keep_images: option.flag('run the same images, even if their tags have moved'),
+    keep_images: option.flag('no effect: a restart always keeps the images'),
   },
   async run({ operands, options, client, terminal }) {
     const name = await exactWorkload(client, 'service', operands[0]!)
-    const { document, images: before = {} } = await describeService(client, name)
+    const { document } = await describeService(client, name)
     const warn = await checkRoom(client, name, document)
     await callScheduler(client, RestartService, {
-      restart_service: { name, author: localAuthor(), ...(options.keep_images && { images: {} }) },
+      // COMPAT(0.9.0): without `images`, its scheduler takes the newest ones.
+      restart_service: { name, author: localAuthor(), images: {} },
     })
     warn(terminal)
-    const code = await follow(client, new Map([[name, undefined]]), terminal, {
-      connection: options,
-    })
-    const { images = {} } = await describeService(client, name)
-    for (const [image, digest] of Object.entries(before))
-      if ((images[image] ?? digest) !== digest)
-        terminal.note(
-          `${name}: ${image} went from ${shortDigest(digest)} to ${shortDigest(images[image])}`,
-        )
-    return code
+    return follow(client, new Map([[name, undefined]]), terminal, { connection: options })
   },
 })
 
