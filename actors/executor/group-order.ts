@@ -5,9 +5,11 @@
  * The main task stands for the whole group, so a framework needs to watch no other. Its last status
  * comes when all have ended, and tells which of them has failed.
  */
+
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { statusLabels } from '../../protocol/work/reasons.ts'
+import { hasFailedByItself } from '../../src/sandbox/task.ts'
 import type { TaskRecord } from './group-sandboxes.ts'
 
 /** What the executor says about a task that has no command executor to do so. */
@@ -144,7 +146,10 @@ export class GroupOrder {
       return this.end()
     }
     const mayFinish = entry.task.lifecycle?.type === 'INIT' || entry.task.lifecycle?.may_finish
-    const isFine = mayFinish && status.state === 'TASK_FINISHED'
+    const isFine =
+      status.state === 'TASK_FINISHED'
+        ? mayFinish
+        : entry.task.lifecycle?.may_fail && hasFailedByItself(status)
     return [forward, ...(isFine ? this.next() : this.end(causeOf(entry.task, status)))]
   }
 

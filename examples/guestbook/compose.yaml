@@ -4,6 +4,7 @@
 services:
   nginx:
     image: nginx:1.27
+    restart: unless-stopped
     ports:
       - "${GUESTBOOK_PORT:-8080}:80"
     volumes:
@@ -19,6 +20,7 @@ services:
   web:
     build: ./web
     image: guestbook-web:${WEB_VERSION}
+    restart: unless-stopped
     environment:
       DATABASE_URL: postgresql://postgres@db/postgres
       REDIS_URL: redis://cache
@@ -39,6 +41,7 @@ services:
 
   db:
     image: postgres:15
+    restart: unless-stopped
     environment:
       POSTGRES_PASSWORD_FILE: /run/secrets/db-password
     secrets:
@@ -52,6 +55,7 @@ services:
 
   cache:
     image: redis:7
+    restart: unless-stopped
     # Every task of the cluster can connect, so even a cache needs a password.
     command:
       - sh

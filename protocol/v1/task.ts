@@ -43,6 +43,8 @@ const taskInfo = Type.Object({
       type: Type.Enum(['INIT', 'SIDECAR']),
       /** The group goes on if this sidecar exits with 0. */
       may_finish: Type.Optional(Type.Boolean()),
+      /** It also goes on if the program of this sidecar fails. */
+      may_fail: Type.Optional(Type.Boolean()),
       /** Its turn comes after the main task's turn. The agent needs the feature `after_main`. */
       after_main: Type.Optional(Type.Boolean()),
     }),

@@ -3,10 +3,12 @@ import type { ServiceState } from '../../protocol/work/index.ts'
 type Counts = Pick<ServiceState, 'count' | 'available' | 'completed'>
 
 /**
- * The state of a service for people. Programs rely on the values of `state`, so that has neither
- * `failing` nor `completed`.
+ * The state of a service for people. Programs rely on the values of `state`, so that lacks
+ * `failing`, `failed` and `completed`.
  */
-export function shownState({ state, keeps_failing, running, completed }: ServiceState): string {
+export function shownState(service: ServiceState): string {
+  const { state, keeps_failing, running, completed, failed } = service
+  if (failed !== undefined && running === 0) return 'failed'
   if (state === 'running' && running === 0 && completed !== undefined) return 'completed'
   return state === 'starting' && keeps_failing === true ? 'failing' : state
 }

@@ -28,6 +28,17 @@ export function exitStatusOf(status: TaskStatus | undefined): number | undefined
   return /^\d{1,3}$/.test(text) && Number(text) <= 255 ? Number(text) : undefined
 }
 
+/** SIGKILL and SIGTERM. They come from outside, as from an operator's shell or a host that shuts down. */
+const killedStatuses = [128 + 9, 128 + 15]
+
+/** Whether the program has failed by its own doing: it has exited with an error, crashed, or exceeded its memory. */
+export function hasFailedByItself(status: TaskStatus): boolean {
+  if (status.state !== 'TASK_FAILED') return false
+  if (status.reason !== undefined) return status.reason === 'REASON_CONTAINER_LIMITATION_MEMORY'
+  const code = exitStatusOf(status)
+  return code !== undefined && !killedStatuses.includes(code)
+}
+
 /** What a task used and asked for. Null if it has run and ended, but nobody has measured it. */
 export function usageOf({
   state,

@@ -2,6 +2,7 @@
  * A service of Compose that runs once is a service that completes, or a job if the cluster has stored it
  * as one. A script cannot know which, so `job wait` and `job logs` take both.
  */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RunState, RunTask } from '../../protocol/work/index.ts'
 import { codeOf, exitCodes } from '../base/command-error.ts'
@@ -9,6 +10,7 @@ import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreCodes } from '../cluster/refusals.ts'
 import { type OutputFormat, renderListing } from '../terminal/listing.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { mayComplete } from '../workloads/lifecycle.ts'
 import { describeService, unlessMissing } from './client.ts'
 import { runListing } from './job-listings.ts'
 import { deadlineOf, passing, timeIsUp } from './job-wait.ts'
@@ -32,7 +34,7 @@ export async function oneOffService(
   const name = await find('service')
   if (name === undefined || (await find('job')) !== undefined) return undefined
   const found = await unlessMissing(describeService(client, name))
-  return found?.document.restart === 'on-failure' ? name : undefined
+  return found !== undefined && mayComplete(found.document) ? name : undefined
 }
 
 /** The present version as a run. It has failed once an instance has, unless a later attempt has completed. */

@@ -1,6 +1,15 @@
 /** When the instances of a service start, and whether they start again (service-spec.ts). */
 import { ok } from '../../protocol/result.ts'
-import { type Field, list, oneOf, optional, table, type Values, withDefault } from './fields.ts'
+import {
+  type Field,
+  integer,
+  list,
+  oneOf,
+  optional,
+  table,
+  type Values,
+  withDefault,
+} from './fields.ts'
 import { isTable } from './literal.ts'
 import { name } from './task-spec.ts'
 
@@ -30,8 +39,10 @@ const dependency: Field<Dependency> = {
 export const lifecycle = {
   /** Its instances wait for these services. */
   after: withDefault(list(dependency), []),
-  /** `on-failure`: an instance that exits with 0 is complete. Default: `always`. */
-  restart: optional(oneOf('always', 'on-failure')),
+  /** After which exits of its own a program starts again. Default: `always`. */
+  restart: optional(oneOf('always', 'on-failure', 'never')),
+  /** How often `on-failure` starts an instance again. Default: without limit. */
+  restart_max: optional(integer(1)),
 }
 
 export function dependencyName(entry: Dependency): string {
@@ -46,16 +57,23 @@ export function renameDependency(entry: Dependency, rename: (name: string) => st
   return typeof entry === 'string' ? rename(entry) : { ...entry, service: rename(entry.service) }
 }
 
-type Restarted = Partial<Pick<Values<typeof lifecycle>, 'restart'>>
+type Restarted = Partial<Pick<Values<typeof lifecycle>, 'restart' | 'restart_max'>>
 
 /** Whether an instance that exits with 0 stays ended. */
 export function mayComplete({ restart }: Restarted): boolean {
-  return restart === 'on-failure'
+  return restart === 'on-failure' || restart === 'never'
+}
+
+/** How often an instance starts again after its program has exited with an error. */
+export function restartsMax({ restart, restart_max = Infinity }: Restarted): number {
+  return restart === 'never' ? 0 : restart_max
 }
 
 export function validateLifecycle(
   given: Restarted & { readonly scale?: unknown; readonly state_replicas?: unknown },
 ): string | undefined {
+  if (given.restart_max !== undefined && given.restart !== 'on-failure')
+    return 'has restart_max, which needs restart = "on-failure"'
   if (!mayComplete(given)) return undefined
   if (given.scale !== undefined)
     return 'has scale, which would count completed instances as working: leave out restart or scale'

@@ -185,6 +185,7 @@ export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
   backup,
   after: { service: free, on: free },
   restart: free,
+  restart_max: free,
   scale: {
     min: free,
     max: free,

@@ -163,10 +163,7 @@ test('it says how to start a service that stays ended', async () => {
   const db = { command: 'sleep 3', restart: 'on-failure' }
   await apply(w, { db })
   await w.until(async () => (await w.service('db')).completed === 1)
-  assert.match(
-    (await apply(w, { db })).notes[0],
-    /db has exited with 0.* service restart db --keep-images$/,
-  )
+  assert.match((await apply(w, { db })).notes[0], /db has exited with 0.* service restart db$/)
   await w.stop()
 })
 

@@ -104,6 +104,93 @@ test('a sidecar with on-failure may exit with 0 while its instance goes on', asy
   await w.stop()
 })
 
+test('a program that fails stays ended under never, and after restart_max restarts', async () => {
+  const w = await WorkWorld.start()
+  const failing = { command: 'sleep 2; exit 3', update }
+  await w.apply({
+    service: {
+      setup: { ...failing, restart: 'never' },
+      thrice: { ...failing, restart: 'on-failure', restart_max: 2 },
+      init: { ...web, after: [], restart: 'never', init: { step: { command: 'exit 3' } } },
+      web,
+    },
+  })
+  await w.world.advance(120_000)
+  await w.crash('s1')
+  await w.boot('s1')
+  await w.world.advance(30_000)
+  assert.equal(
+    await Promise.all(['setup', 'thrice', 'init', 'web'].map((name) => launches(w, name))),
+    [1, 3, 1, 0],
+  )
+  const { failed, completed, reason } = await w.service('setup')
+  assert.equal([failed, completed], [1, undefined])
+  assert.match(reason, /instance 0 has failed: Command exited with status 3.*service restart/)
+  assert.is((await w.service('web')).reason, 'waits for setup to complete, which has failed')
+  await w.call({ type: 'RESTART_SERVICE', restart_service: { name: 'setup' } })
+  await w.until(async () => (await launches(w)) === 2)
+  await w.apply({ service: { thrice: { ...failing, restart: 'on-failure' } } })
+  await w.until(async () => (await launches(w, 'thrice')) > 4)
+  assert.match(await refusalOf(w, { x: { ...failing, restart_max: 2 } }), /needs restart/)
+  await w.apply({ service: { thrice: { ...failing, restart: 'never' } } })
+  await w.world.advance(120_000)
+  await w.stop()
+})
+
+test('never replaces an instance that a signal, a sidecar or the loss of its host has ended', async () => {
+  const w = await WorkWorld.start()
+  const never = { command: 'sleep infinity', restart: 'never', update }
+  await w.apply({
+    service: {
+      signalled: { ...never, command: 'sleep 2; exit 143' },
+      beside: { ...never, sidecar: { proxy: { command: 'sleep 2; exit 3' } } },
+      lost: never,
+    },
+  })
+  await w.reaches('lost', 'running')
+  for (const name of ['signalled', 'beside'])
+    await w.until(async () => (await launches(w, name)) > 1)
+  const [first] = await w.instances('lost')
+  await w.crash(first!.hostname)
+  await w.until(
+    async () => (await w.instances('lost')).some((each) => each.hostname !== first!.hostname),
+    600_000,
+  )
+  await w.stop()
+})
+
+test('an update whose program fails for good leaves the former instance running', async () => {
+  for (const [on_failure, state] of [
+    ['revert', 'running'],
+    ['pause', 'paused'],
+  ] as const) {
+    const w = await WorkWorld.start()
+    const good = { command: 'sleep infinity', restart: 'never', update: { ...update, on_failure } }
+    await w.apply({ service: { web: good } })
+    await w.reaches('web', 'running')
+    const [before] = await w.instances('web')
+    await w.apply({ service: { web: { ...good, command: 'exit 3' } } })
+    await w.world.advance(60_000)
+    const found = await w.service('web')
+    assert.equal([found.state, await launches(w, 'web')], [state, 2])
+    assert.match(found.outcome?.reason, /instance 0 has failed: Command exited with status 3/)
+    assert.equal(
+      (await w.instances('web')).map(({ task_id }) => task_id),
+      [before!.task_id],
+    )
+    await w.stop()
+  }
+})
+
+test('a sidecar with never may fail while its instance goes on', async () => {
+  const w = await WorkWorld.start()
+  const sidecar = { once: { command: 'sleep 2; exit 3', restart: 'never' } }
+  await w.apply({ service: { web: { ...web, after: [], sidecar } } })
+  await w.reaches('web', 'running')
+  assert.is(await launches(w, 'web'), 1)
+  await w.stop()
+})
+
 test('a global service completes once on each host', async () => {
   const w = await WorkWorld.start()
   await w.apply({ service: { setup: { ...setup, mode: 'global' } } })

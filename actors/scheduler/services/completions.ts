@@ -1,8 +1,9 @@
 /**
- * Instances of a service with `restart = "on-failure"` that have exited with 0. They have no task,
- * and get none until the service has a version that replaces its instances. Pure.
+ * Instances whose program has exited, and which their service's `restart` does not start again. They
+ * have no task, and get none until the service has a version that replaces its instances. Pure.
  */
-import { mayComplete } from '../../../src/workloads/lifecycle.ts'
+import { defined } from '../../../src/base/defined.ts'
+import { mayComplete, restartsMax } from '../../../src/workloads/lifecycle.ts'
 import { healthOf } from '../../../src/workloads/module.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { indexesOf } from './scaling/indexes.ts'
@@ -12,15 +13,25 @@ import { generationOf } from './updates/versions.ts'
 /** A global service also remembers this many hosts that have left, because they may return. */
 const ABSENT_HOSTS_MAX = 1000
 
-/** Whether an exit with 0 is the task's own decision, and the service accepts it. */
+/** Whether an exit is the task's own decision, and the service accepts it. */
 export function completes({ document, ending, turn }: Service, task: TaskRecord): boolean {
   // An agent that restarts during a kill no longer knows that it has sent the signal.
   const wasTold = task.ending || ending?.includes(task.task_id) || turn?.task_id === task.task_id
   return mayComplete(document) && !wasTold
 }
 
+/** Whether the instance stays ended after its program has failed this often. */
+export function givesUp(service: Service, task: TaskRecord, exits: number): boolean {
+  return exits > restartsMax(service.document) && completes(service, task)
+}
+
 /** Call this when the task is no longer a member. */
-export function recordCompletion(service: Service, task: TaskRecord, ended_ms: number): void {
+export function recordCompletion(
+  service: Service,
+  task: TaskRecord,
+  ended_ms: number,
+  failure?: string,
+): void {
   const { task_id, index, version, agent_id, host } = task
   const generation = generationOf(service, version)
   const isReplacement = (other: TaskRecord) =>
@@ -37,7 +48,17 @@ export function recordCompletion(service: Service, task: TaskRecord, ended_ms: n
   const health = isChecked && task.healthy_ms === undefined && { never_healthy: true }
   service.completed = [
     ...(service.completed ?? []).filter((other) => !isSame(other)),
-    { task_id, index, version, generation, agent_id, host, ended_ms, ...health },
+    {
+      task_id,
+      index,
+      version,
+      generation,
+      agent_id,
+      host,
+      ended_ms,
+      ...health,
+      ...defined({ failure }),
+    },
   ]
   if (service.failures[index]?.version === version) delete service.failures[index]
 }
@@ -65,12 +86,27 @@ export function completedIn(service: Service, version: number): Map<number, Comp
   )
 }
 
-/** The instances that need no task now, by index. A paused update replaces nothing. */
+/** Those that have exited with 0. */
+export function succeeded(all: ReadonlyMap<number, Completion>): Map<number, Completion> {
+  return new Map([...all].filter(([, { failure }]) => failure === undefined))
+}
+
+/** A sentence for each instance among these that has failed. */
+export function failuresAmong(all: ReadonlyMap<number, Completion>) {
+  return [...all].flatMap(([index, { failure }]) =>
+    failure === undefined ? [] : { index, text: `instance ${index} has failed: ${failure}` },
+  )
+}
+
+/**
+ * The instances that need no task now, by index. A paused update replaces nothing, and the former
+ * version stands in for an instance that has failed.
+ */
 export function completedInstances(service: Service): Map<number, Completion> {
   const isPaused = service.update?.paused !== undefined
   return new Map([
     ...completedIn(service, versionToLaunch(service)),
-    ...(isPaused ? completedIn(service, service.target) : []),
+    ...(isPaused ? succeeded(completedIn(service, service.target)) : []),
   ])
 }
 
@@ -83,7 +119,10 @@ export function settleCompletions(service: Service): boolean {
   if (completed === undefined) return false
   const versions = mayComplete(document) ? [target, stable, update?.from ?? target] : []
   const generations = new Set(versions.map((version) => generationOf(service, version)))
-  const current = completed.filter(({ generation }) => generations.has(generation))
+  const mayFail = restartsMax(document) < Infinity
+  const current = completed.filter(
+    ({ generation, failure }) => generations.has(generation) && (mayFail || failure === undefined),
+  )
   const wanted = new Set(indexesOf(service))
   const left =
     document.mode === 'global'

@@ -5,7 +5,7 @@ import {
   dependencyName,
   mayComplete,
 } from '../../../src/workloads/lifecycle.ts'
-import { completedIn, completedInstances } from './completions.ts'
+import { completedIn, completedInstances, succeeded } from './completions.ts'
 import { neededCount } from './global.ts'
 import {
   availableCount,
@@ -62,7 +62,7 @@ function unmet(
 
 function unmetAvailability(service: Service, other: Service, nowMs: number): Unmet | undefined {
   if (availableCount(other, nowMs) > 0) return undefined
-  const completed = [...completedInstances(other).values()]
+  const completed = [...succeeded(completedInstances(other)).values()]
   if (completed.length === 0) return { text: other.name }
   // A repeated setup step may end before its first check. That must not block restarts for good.
   if (hasWorked(service) || completed.some(({ never_healthy }) => !never_healthy)) return undefined
@@ -80,8 +80,10 @@ function unmetSuccess(service: Service, setup: Service): Unmet | undefined {
     const failure = `the update of ${name} to version ${outcome.version} has failed`
     return { text: `${text}, whose update to version ${outcome.version} has failed`, failure }
   }
-  const { size } = isNew ? completedIn(setup, target) : completedInstances(setup)
+  const ended = isNew ? completedIn(setup, target) : completedInstances(setup)
+  const { size } = succeeded(ended)
   if (size >= Math.max(1, neededCount(setup))) return undefined
+  if (size < ended.size) return { text: `${text}, which has failed` }
   const isFailing = Object.values(failures).some(({ version }) => version === target)
   return { text, isWorking: count > 0 && !isFailing }
 }

@@ -6,7 +6,7 @@
 import { minimumAvailable } from '../../../src/workloads/budget.ts'
 import type { PendingTask } from '../core/groups.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import { completedInstances } from './completions.ts'
+import { completedInstances, succeeded } from './completions.ts'
 import {
   availableCount,
   type GlobalHost,
@@ -40,7 +40,8 @@ export function neededCount(service: Service): number {
 
 /** Whether enough instances are available or have completed. */
 export function hasNeededInstances(service: Service, nowMs: number): boolean {
-  return availableCount(service, nowMs) + completedInstances(service).size >= neededCount(service)
+  const completed = succeeded(completedInstances(service))
+  return availableCount(service, nowMs) + completed.size >= neededCount(service)
 }
 
 export function decideGlobal(

@@ -26,7 +26,7 @@ import { explainObstacle, ownData } from '../data/watch.ts'
 import { loginsState } from '../logins/list.ts'
 import { explainWait } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/held-offers.ts'
-import { completedIn, completedInstances } from './completions.ts'
+import { completedIn, completedInstances, failuresAmong, succeeded } from './completions.ts'
 import { explainHosts, hasNeededInstances, isGlobal, neededCount } from './global.ts'
 import { discardedMessagesOf, problemsOf } from './node-problems.ts'
 import { explainPreempted } from './preemption.ts'
@@ -78,7 +78,9 @@ export function serviceState(
   const [failing] = failureOf(service.failures, target, nowMs) ?? []
   const isTied = state.data.colocations.get(workload.record) !== undefined
   const moving = movingCount(service)
-  const completed = completedInstances(service).size
+  const ended = completedInstances(service)
+  const completed = succeeded(ended).size
+  const failed = ended.size - completed
   const deployment = service.deployments?.at(-1)
   return {
     name,
@@ -87,11 +89,12 @@ export function serviceState(
     running: members.filter(({ state }) => state === 'running').length,
     available: availableCount(service, nowMs) - doubtful.length,
     ...(completed > 0 && { completed }),
+    ...(failed > 0 && { failed }),
     version: target,
     state: stateOf(service, nowMs),
     ...explained(reasons),
     ...(failing !== undefined && { failing: Number(failing) }),
-    ...(repeated !== undefined && { keeps_failing: true }),
+    ...((repeated !== undefined || failed > 0) && { keeps_failing: true }),
     ...(moving > 0 && { moving }),
     ...loginsState(members),
     ...(service.preemptions && { preemptions: preemptionsState(service.preemptions) }),
@@ -160,7 +163,7 @@ function stateOf(service: Service, nowMs: number): ServiceState['state'] {
 }
 
 function isCompleted(service: Service): boolean {
-  const { size } = completedInstances(service)
+  const { size } = succeeded(completedInstances(service))
   return service.update === undefined && size > 0 && size >= neededCount(service)
 }
 
@@ -175,6 +178,7 @@ function reasonsOf(
   const first =
     explainStorage(state.data, workload) ??
     maybe('UPDATE_PAUSED', update?.paused) ??
+    explainGivenUp(workload.document) ??
     explainAwaited(workload) ??
     (failure && explainFailure(failure))
   if (first !== undefined) return [first]
@@ -188,6 +192,13 @@ function reasonsOf(
     return placement.length > 0 ? placement : [because('AWAITS_OFFER', 'waits for an offer')]
   const stuck = `the new instance ${index} does not fit beside the old one, which update.min_available keeps running`
   return [because('NO_ROOM_BESIDE', stuck, { index }), ...placement]
+}
+
+function explainGivenUp(service: Service): Reason | undefined {
+  const [first] = failuresAmong(completedInstances(service))
+  if (first === undefined) return undefined
+  const message = `${first.text}. Its restart policy leaves it ended until "meseta service restart"`
+  return because('INSTANCE_FAILED', message, { index: first.index })
 }
 
 function explainAwaited(workload: ServiceWorkload): Reason | undefined {
@@ -283,7 +294,7 @@ export function recentFailures({ failed_tasks = [] }: Service): ServiceFailure[]
 export function completions(service: Service): ServiceCompletion[] {
   // Canaries complete before the other instances get their version.
   const all = new Map([...completedInstances(service), ...completedIn(service, service.target)])
-  return [...all.values()]
+  return [...succeeded(all).values()]
     .sort((a, b) => a.index - b.index)
     .map(({ generation: _, ...rest }) => endState(rest))
 }

@@ -2,7 +2,7 @@
 
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { defined } from '../../../src/base/defined.ts'
-import { exitStatusOf } from '../../../src/sandbox/task.ts'
+import { exitStatusOf, hasFailedByItself } from '../../../src/sandbox/task.ts'
 import { dependencyName } from '../../../src/workloads/lifecycle.ts'
 import { hasPrivatePort } from '../../../src/workloads/network.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
@@ -28,7 +28,7 @@ import {
   type Workload,
   type WorkloadRecord,
 } from '../core/workload.ts'
-import { completes, recordCompletion } from './completions.ts'
+import { completes, givesUp, recordCompletion } from './completions.ts'
 import type { Awaited } from './conditions.ts'
 import { isGlobal } from './global.ts'
 import {
@@ -228,7 +228,13 @@ export class ServiceWorkload implements Workload {
     const cause = causeOfFailure(status)
     const { task_id, index, version, agent_id, host } = task
     const { missing_volume } = cause
-    failures[index] = defined({ version, count, until_ms, reason, missing_volume })
+    // A sidecar that fails takes the main task with it, which is not that task's own exit.
+    const isOfSidecar = Object.hasOwn(this.templateOf(task).sidecar ?? {}, cause.failed_part ?? '')
+    const isOwn = hasFailedByItself(status) && !isOfSidecar
+    const exits = (before?.version === version ? (before.exits ?? 0) : 0) + Number(isOwn)
+    failures[index] = defined({ version, count, exits, until_ms, reason, missing_volume })
+    if (isOwn && givesUp(this.document, task, exits))
+      recordCompletion(this.document, task, nowMs, reason)
     const ended = { task_id, index, version, agent_id, host, ended_ms: nowMs }
     const failed = defined({ ...ended, reason, ...cause, exit_code: exitStatusOf(status) })
     const { failed_tasks = [] } = this.document

@@ -201,5 +201,5 @@ export const taskInfoFields: Classification<TaskInfo> = {
   discovery,
   max_completion_time: duration,
   time_warning: { signal: free, before: duration },
-  lifecycle: { type: free, may_finish: free, after_main: free },
+  lifecycle: { type: free, may_finish: free, may_fail: free, after_main: free },
 }

@@ -121,10 +121,11 @@ async function isUnhealthy(client: ClusterClient, name: string): Promise<boolean
 
 /** Why further waiting is useless; undefined if it is not. */
 function problemOf(
-  { state, running, reason }: ServiceState,
+  { state, running, reason, failed = 0, count }: ServiceState,
   { failures, unhealthySinceMs }: Watch,
   nowMs: number,
 ): string | undefined {
+  if (failed >= count) return `stays ended: ${reason}`
   for (const all of Map.groupBy([...failures.values()], ({ index }) => index).values()) {
     const [first, last] = [all[0]!, all.at(-1)!]
     if (all.length >= FAILURES_MAX && last.ended - first.ended >= FAILING_SECONDS)

@@ -121,10 +121,10 @@ async function warnOfEnded(
     ({ kind, change }) => kind === 'service' && (change === 'none' || change === 'change'),
   )
   if (kept.length === 0) return
-  for (const { name, completed } of await listServices(inAllRoles(client)))
-    if (completed && kept.some((each) => each.name === name))
+  for (const { name, completed, failed } of await listServices(inAllRoles(client)))
+    if ((completed || failed) && kept.some((each) => each.name === name))
       terminal.note(
-        `warning: service ${name} has exited with 0, and stays ended. To start it: meseta service restart ${name} --keep-images`,
+        `warning: service ${name} has ${failed ? 'failed' : 'exited with 0'}, and stays ended. To start it: meseta service restart ${name}`,
       )
 }
 

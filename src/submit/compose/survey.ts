@@ -62,6 +62,11 @@ export async function targetOf(client: ClusterClient, project: Project): Promise
   ])
   const running = own.work.filter((name) => service.has(name))
   const instances = await Promise.all(running.map((name) => instancesOf(client, full(name))))
+  const noted = running.map(async (name) => {
+    const found = await unlessMissing(describeService(client, full(name)))
+    return [name, found?.service.former_defaults ?? []] as const
+  })
+  const formerDefaults = new Map(await Promise.all(noted))
   const places = [
     ...instances.flat(),
     ...homes.flatMap(([, all]) => all),
@@ -72,6 +77,7 @@ export async function targetOf(client: ClusterClient, project: Project): Promise
   return {
     ...contents,
     team,
+    formerDefaults,
     isMemoryLimited: team?.memory_limit ?? false,
     removed: new Map(homes.map(([name, [home]]) => [name, { labels: home?.labels }])),
     hasOwnData(name, path) {

@@ -86,7 +86,7 @@ test('a plain service behaves as under Docker: no limits, and all that its image
     count: 1,
     update: { healthy_after: 5 },
     all_ports: true,
-    restart: 'on-failure',
+    restart: 'never',
     place: { same_host: 'myshop' },
     labels: { 'com.docker.compose.project': 'myshop', 'com.docker.compose.service': 'web' },
   })
@@ -357,12 +357,48 @@ volumes: { data: }`
   )
   assert.equal(web.after, ['db', { service: 'seed', on: 'start' }])
   assert.equal([Object.keys(web.init), Object.keys(web.sidecar)], [['pre-start-1'], ['vpn']])
-  assert.equal(
-    [seed.restart, web.sidecar.vpn.restart, db.restart],
-    ['on-failure', 'on-failure', undefined],
-  )
+  assert.equal([seed.restart, web.sidecar.vpn.restart, db.restart], ['never', 'never', undefined])
   const imported = await convert(yaml, {}, { cluster: null })
   assert.equal(imported.web.after[0], { service: 'chown', on: 'success' })
+})
+
+test('restart means what it does in Docker', async () => {
+  const restartOf = async (keys: string) => {
+    const { restart, restart_max } = await web(keys)
+    return [restart, restart_max]
+  }
+  assert.equal(await restartOf('restart: unless-stopped'), [undefined, undefined])
+  assert.equal(await restartOf('restart: on-failure'), ['on-failure', undefined])
+  assert.equal(await restartOf('restart: "on-failure:3"'), ['on-failure', 3])
+  assert.equal(
+    await restartOf('deploy: { restart_policy: { condition: on-failure, max_attempts: 2 } }'),
+    ['on-failure', 2],
+  )
+})
+
+test('a step without restart runs once, and what runs keeps its attempts until it changes', async () => {
+  const yaml = `services:
+  web: { image: app, depends_on: { step: { condition: service_completed_successfully } } }
+  vpn: { image: vpn, network_mode: "service:web" }
+  step: { image: app }`
+  const { step, web, work } = await convert(yaml)
+  assert.is(step.retries, 0)
+  step.retries = 2
+  web.sidecar.vpn.restart = 'on-failure'
+  const again = await convert(yaml, {}, { cluster: clusterWith(work) })
+  assert.equal(
+    again.work.map(({ asBefore }) => asBefore),
+    [step, web],
+  )
+})
+
+test('a file must say whether a service keeps the former default of restart', async () => {
+  const noted = { field: 'restart', keep: 'restart: on-failure', take: 'restart: "no"' }
+  const cluster = clusterWith([], { formerDefaults: new Map([['db', [noted]]]) })
+  const errorsOf = async (line: string) =>
+    (await convert(`services:\n  db: { image: db, ${line} }`, {}, { cluster })).errors
+  assert.match((await errorsOf('')).join(), /db does not set restart.*on-failure.*"no"/)
+  assert.equal([await errorsOf(noted.keep), await errorsOf(noted.take)], [[], []])
 })
 
 test('the options and names of a container keep their meaning', async () => {

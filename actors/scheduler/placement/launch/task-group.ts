@@ -52,10 +52,11 @@ export function launchOf(
     const info = withMounts({ ...main, task, part: name }, peers)
     // A sidecar of a service must keep running like its main task, unless it restarts only on
     // failure. A sidecar of a job may finish.
-    const may_finish =
-      group.run !== undefined || ('restart' in task && task.restart === 'on-failure')
+    const restart = ('restart' in task && task.restart) || 'always'
+    const may_finish = group.run !== undefined || restart !== 'always'
     const lifecycle: TaskInfo['lifecycle'] = {
       ...(kind === 'init' ? { type: 'INIT' } : { type: 'SIDECAR', may_finish }),
+      ...(restart === 'never' && { may_fail: true }),
       ...(task.after_main && { after_main: true }),
     }
     return { ...info, resources: takeFrom(rest, task), lifecycle }

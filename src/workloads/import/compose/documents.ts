@@ -131,6 +131,8 @@ export interface Links {
   readonly isStep: boolean
   /** Leaves out the fields that a stored document without labels lacks. */
   readonly isEarlier: boolean
+  /** Leaves what the file does not say as it is stored. */
+  readonly isAsBefore: boolean
 }
 
 /** Docker's time between the stop signal and SIGKILL, in seconds. */
@@ -181,7 +183,7 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
     sidecar: parts(sidecars, (each) => ({
       ...taskOf(each),
       health: healthOf(each),
-      ...(each.restart?.policy !== 'always' && !links.isEarlier && { restart: 'on-failure' }),
+      restart: sidecarRestartOf(each, links, findings),
     })),
   }
   return withOwnFields(JSON.parse(JSON.stringify(document)), value.get('x-meseta')?.plain() ?? {})
@@ -284,28 +286,42 @@ function preStartOf({ value, task, env }: Member, findings: Findings): Fields {
   return Object.fromEntries(steps)
 }
 
-/** Of a step without `restart`, whose database may not accept connections yet. */
-const RETRIES_DEFAULT = 2
+/** As in Docker, a program that has exited starts again only if the file says so. */
+function restartOf({ restart }: Member): { restart?: string; restart_max?: number | undefined } {
+  const { policy = 'no', attempts } = restart ?? {}
+  if (policy === 'always') return {}
+  return policy === 'no' ? { restart: 'never' } : { restart: policy, restart_max: attempts }
+}
 
-function jobFields(group: Group, { isEarlier }: Links, findings: Findings): Fields {
-  const { value, restart } = group.main
+/** A new value would replace the instances, so a running sidecar keeps its own while `isAsBefore`. */
+function sidecarRestartOf(member: Member, { isAsBefore, isEarlier }: Links, findings: Findings) {
+  const { restart, stored } = member
+  if (restart?.attempts !== undefined)
+    findings.warn(restart.at.at, 'has no limit: a sidecar that fails restarts its whole instance')
+  if (isEarlier) return undefined
+  const wanted = restartOf(member).restart
+  return isAsBefore && wanted === 'never' ? (stored?.task.restart ?? wanted) : wanted
+}
+
+const RETRIES_MAX = 100
+
+function jobFields(group: Group, { isAsBefore }: Links, findings: Findings): Fields {
+  const { value, restart, stored } = group.main
   for (const { at, source } of storageOf(group))
     if (source !== undefined)
       findings.refuse(at.at, "is an instance's own storage, which a job cannot mount")
-  const [isRetried, limit = '100'] = /^on-failure(?::(\d+))?$/.exec(restart?.policy ?? '') ?? []
-  const usual = restart === undefined && !isEarlier ? RETRIES_DEFAULT : 0
-  const retries = isRetried ? Math.min(Number(limit), 100) : usual
+  const { policy, attempts = RETRIES_MAX } = restart ?? {}
+  // Any change would run the job again.
+  const usual = isAsBefore && policy === undefined ? (stored?.document.retries ?? 0) : 0
+  const retries = policy === 'on-failure' ? Math.min(attempts, RETRIES_MAX) : usual
   return { count: countOf(value), retries, overlap: 'replace' }
 }
 
 function serviceFields(group: Group, links: Links, findings: Findings): Fields {
   const { after, aliases, ports, isStep, isEarlier } = links
   const { value, net, health, restart, mounts } = group.main
-  for (const { restart } of [group.main, ...group.sidecars]) {
-    if (restart !== undefined && /^no$|:/.test(restart.policy))
-      findings.warn(restart.at.at, 'holds only for the exit code 0: what fails is always restarted')
-  }
-  const mayEnd = (isStep || restart?.policy !== 'always') && !value.get('x-meseta')?.has('scale')
+  const mayEnd = !isEarlier && !value.get('x-meseta')?.has('scale')
+  const mustEnd = isStep && restart?.policy === 'always'
   const isGlobal = modeOf(value) === 'global'
   const storage = storageOf(group)
   for (const { at, source } of storage) {
@@ -321,7 +337,7 @@ function serviceFields(group: Group, links: Links, findings: Findings): Fields {
     ...(routes.length > 1 ? { routes } : { route: routes[0] }),
     ...(aliases.length > 0 && { aliases }),
     ...(after.length > 0 && { after }),
-    ...(mayEnd && !isEarlier && { restart: 'on-failure' }),
+    ...(mayEnd && (mustEnd ? { restart: 'on-failure' } : restartOf(group.main))),
     ...(folders.length > 0 && { storage: Object.fromEntries(folders) }),
     update: updateOf(value, health !== undefined, isWriting || net === 'host', findings),
   }
@@ -349,6 +365,7 @@ function withOwnFields(document: Fields, given: unknown): Fields {
     const isMerged = merged.includes(name) && isTable(present) && isTable(value)
     result[name] = isMerged ? { ...present, ...value } : value
   }
+  if ('restart' in own && !('restart_max' in own)) delete result.restart_max
   if ('route' in own && !('routes' in own)) delete result.routes
   if ('routes' in own && !('route' in own)) delete result.route
   return result

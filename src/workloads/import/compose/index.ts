@@ -133,6 +133,8 @@ function convert(
   findings.attempt(() => checkNetworks(members, project))
   checkGroups(groups, members, findings)
   checkDatabases(members, findings)
+  for (const { kind, main } of groups)
+    if (kind === 'service') checkFormerRestart(main, cluster, findings)
   if (cluster !== undefined) checkOwnData(listed, stores, cluster, findings)
   let finder: PortFinder | undefined
   const found = new Map<Group, Port[]>()
@@ -163,7 +165,7 @@ function convert(
     const isEarlier = isAsBefore && isOfEarlierRelease(main.stored)
     const isStep = awaiting(main.key, members).length > 0
     const labels = cluster === undefined ? {} : volumeLabels(group, cluster, isAsBefore)
-    const links = { labels, after, aliases, ports, place, isStep, isEarlier }
+    const links = { labels, after, aliases, ports, place, isStep, isEarlier, isAsBefore }
     const made = findings.attempt(() => documentOf(group, links, project))
     if (made === undefined) return []
     const present = isOneHost ? undefined : cluster?.[kind].get(name)
@@ -189,6 +191,22 @@ function convert(
       ...(isPinned && livePaths.length > 0 ? [noteOnPin(listed, stores, findings)] : []),
     ],
   }
+}
+
+/** The scheduler cannot tell that the file lacks the key, because the document has a value in any case. */
+function checkFormerRestart(
+  { key, value, restart }: Outline,
+  cluster: Site['cluster'],
+  findings: Findings,
+): void {
+  const noted = cluster?.formerDefaults?.get(nameOf(key))?.find(({ field }) => field === 'restart')
+  const own = value.get('x-meseta')
+  if (noted === undefined || restart !== undefined) return
+  if (own?.isTable && (own.has('restart') || own.has('scale'))) return
+  findings.refuse(
+    value.at,
+    `does not set restart, whose default has changed since it was applied. To keep it as it is, add '${noted.keep}'. To take the new default, add '${noted.take}'`,
+  )
 }
 
 /** Names only the steps that are still to do. */

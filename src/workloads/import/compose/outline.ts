@@ -13,6 +13,13 @@ export interface Dependency {
   readonly isWeak?: boolean
 }
 
+interface Restart {
+  readonly at: Value
+  readonly policy: 'no' | 'always' | 'on-failure'
+  /** The limit of `on-failure`. */
+  readonly attempts?: number | undefined
+}
+
 export interface Outline {
   readonly key: string
   readonly value: Value
@@ -22,8 +29,8 @@ export interface Outline {
   readonly net: string
   /** The service whose network it joins. */
   readonly joins: string | undefined
-  /** Its restart policy, if the file has one: `no`, `always` or `on-failure[:N]`. */
-  readonly restart: { readonly at: Value; readonly policy: string } | undefined
+  /** Its restart policy, if the file has one. */
+  readonly restart: Restart | undefined
   readonly stored: Stored | undefined
 }
 
@@ -114,6 +121,10 @@ function restartOf(service: Value): Outline['restart'] {
   if (at === undefined || at.text() === '') return undefined
   if (/^(?:no|none|false)$/.test(at.text())) return { at, policy: 'no' }
   if (/^(?:always|any|unless-stopped)$/.test(at.text())) return { at, policy: 'always' }
-  if (/^on-failure(?::\d+)?$/.test(at.text())) return { at, policy: at.text() }
-  throw at.error(`must be no, always, on-failure or unless-stopped, not ${at.text()}`)
+  const [isOnFailure, limit] = /^on-failure(?::(\d+))?$/.exec(at.text()) ?? []
+  if (!isOnFailure)
+    throw at.error(`must be no, always, on-failure or unless-stopped, not ${at.text()}`)
+  const written = limit ?? service.get('deploy', 'restart_policy', 'max_attempts')?.count()
+  // In Docker, 0 means no limit.
+  return { at, policy: 'on-failure', attempts: Number(written) || undefined }
 }

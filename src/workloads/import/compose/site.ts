@@ -1,5 +1,5 @@
 /** What the conversion knows beyond the files: the images, and what the cluster has of the project. */
-import { volumeLabelPrefix as VOLUME } from '../../../../protocol/work/index.ts'
+import { type FormerDefault, volumeLabelPrefix as VOLUME } from '../../../../protocol/work/index.ts'
 import { COMPOSE_PROJECT_LABEL } from '../../task-spec.ts'
 import type { Fields } from './task.ts'
 
@@ -32,6 +32,8 @@ export interface ClusterFacts {
   /** The stored documents in the project's role, by short name. */
   readonly service: ReadonlyMap<string, Fields>
   readonly job: ReadonlyMap<string, Fields>
+  /** The fields of its services that keep a former default, by short name. */
+  readonly formerDefaults?: ReadonlyMap<string, readonly FormerDefault[]>
   /** The `labels` that removed services have left with their data, by short name. */
   readonly removed?: ReadonlyMap<string, Fields>
   /** Whether instances of the service have data of their own at this path, even if it was removed. */
