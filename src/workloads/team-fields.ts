@@ -132,6 +132,8 @@ const instance = {
   health,
   init,
   sidecar: { ...init, health, before_init: free, restart: free },
+  // The commands run in the instances of the same version, as their user.
+  backup: { data: free, stop: free, dump: free, restore: free, empty: free },
   gpus: needs<unknown>('offer'),
   ports: { host: needs<unknown>('offer'), to: free, service: free, protocol: free, private: free },
   net: free,
@@ -171,9 +173,6 @@ const route = {
   protocol: free,
 } as const
 
-/** The commands run in the instances of the same version, as their user. */
-const backup = { data: free, stop: free, dump: free, restore: free, empty: free } as const
-
 export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
   ...instance,
   route,
@@ -182,7 +181,6 @@ export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
   mode: free,
   aliases: free,
   state_replicas: free,
-  backup,
   after: { service: free, on: free },
   restart: free,
   restart_max: free,
