@@ -152,7 +152,7 @@ const instance = {
   description: free,
   // A class counts only within a role.
   class: free,
-  place: { spread: free, on: free, not_on: free, max_per: free, same_host: free },
+  place: { spread: free, on: free, not_on: free, max_per: free, same_host: free, sticky: free },
   // The masters bound it where another team waits.
   kill_grace: free,
   pull_policy: free,
@@ -201,6 +201,7 @@ export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
     canary: free,
     traffic: free,
     surge: free,
+    ignores_surge: free,
     min_available: free,
     healthy_after: free,
     deadline: free,

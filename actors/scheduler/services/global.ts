@@ -13,7 +13,7 @@ import {
   hasWantedVersion,
   isAvailable,
   type Service,
-  versionToLaunch,
+  versionOfInstance,
 } from './service.ts'
 
 export function isGlobal({ document }: Pick<Service, 'document'>): boolean {
@@ -75,8 +75,8 @@ export function decideGlobal(
     else end(task)
   }
   const pending: PendingTask[] = []
-  const version = versionToLaunch(service)
   for (const { index, agent_id, unfit } of present) {
+    const version = versionOfInstance(service, index)
     const task = kept.get(agent_id)
     const binding = service.homes?.[index]
     if (!taken.has(agent_id))

@@ -58,6 +58,7 @@ import { imageChoice } from './updates/digests.ts'
 import { updateVariables } from './updates/update-variables.ts'
 import { abandonUpdate } from './updates/updates.ts'
 import { generationOf } from './updates/versions.ts'
+import { noteWritten } from './updates/written-data.ts'
 
 /** An instance that ran for this long did work, so its failures are counted from 1 again. */
 export const PROVEN_MS = 600_000
@@ -210,6 +211,8 @@ export class ServiceWorkload implements Workload {
     // Unless the task never arrived, it may have written data.
     if (binding !== undefined && !['TASK_DROPPED', 'TASK_ERROR'].includes(status.state))
       binding.used = true
+    if (task.running_ms !== undefined || causeOfFailure(status).failed_part !== undefined)
+      noteWritten(this.document, task)
     if (status.state === 'TASK_FINISHED' && completes(this.document, task)) {
       recordCompletion(this.document, task, nowMs)
       return

@@ -25,9 +25,11 @@ import {
   advisedName,
   callScheduler,
   describeService,
+  leaveStorageSetting,
   listInstances,
   listVersions,
   roleSetting,
+  withConsent,
 } from '../../../submit/client.ts'
 import { exactWorkload } from '../../../submit/names.ts'
 import { exactName, fieldChanges, noRoomFor, renderFieldChanges } from '../../../submit/planning.ts'
@@ -60,6 +62,7 @@ export const update = command({
       'start with one canary instance that gets this share of the traffic',
       'PERCENT',
     ),
+    ...leaveStorageSetting,
   },
   run: ({ options, operands, terminal }) => {
     const work = readWork(operands)
@@ -70,7 +73,10 @@ export const update = command({
         `warning: this updates only services, and leaves out ${jobs.length === 1 ? 'the job' : 'the jobs'} ${listed(jobs)}. For jobs: meseta apply -f ${operands[0]}`,
       )
     return withCluster(options, async (client) => {
-      const changes = await applyWork(client, { service })
+      const changes = await applyWork(
+        withConsent(client, { leave_storage: options.leave_storage }),
+        { service },
+      )
       terminal.out(renderChanges(changes, options.output, terminal))
       // A service whose instances stay may still show the failure of an earlier update.
       const earlier = new Map<string, number | undefined>()

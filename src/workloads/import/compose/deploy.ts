@@ -151,6 +151,6 @@ export function updateOf(
       config?.get('monitor')?.as(duration()) ?? monitorDefault[isChecked ? 'checked' : 'unchecked'],
     ...(stopsFirst && { surge: 0, min_available: Math.max(count - step, 0) }),
     ...(!stopsFirst && step > 1 && { surge: step }),
-    ...(action !== undefined && action !== 'rollback' && { on_failure: 'pause' }),
+    ...(action !== undefined && { on_failure: action === 'rollback' ? 'always-revert' : 'pause' }),
   }
 }
