@@ -53,7 +53,13 @@ import { GroupDeployments } from './marathon/group-deployments.ts'
 import { mirrorFeed } from './mirror/feed.ts'
 import { FilteredMirror } from './mirror/filtered.ts'
 import { Mirror } from './mirror/index.ts'
-import { type Address, GatewayOptions, parseAgentListeners, parseListen } from './options.ts'
+import {
+  type Address,
+  checkExposure,
+  GatewayOptions,
+  parseAgentListeners,
+  parseListen,
+} from './options.ts'
 import { History, recorder, webUi } from './ui/index.ts'
 import type { MasterAddress } from './v1/documents.ts'
 
@@ -163,7 +169,7 @@ function listen(state: State, detectorPid: Pid, cx: Context): void {
   }
 }
 
-/** A login with restricted access has its own web UI, without past metrics. */
+/** A login with restricted access has its own web UI. */
 function webUiOf(context: GatewayContext, history: History, cx: Context): Handler {
   const forAll = webUi(context, history, cx.ports)
   const own = new WeakMap<GatewayContext, Handler>()
@@ -250,6 +256,7 @@ export default nodeModule({
   summary: "Serves Mesos' operator and scheduler APIs over HTTP.",
   options: GatewayOptions,
   async children(options, { ports, addCheck }: HostContext & DaemonContext) {
+    checkExposure(options)
     await readLogins(options.http_credentials, ports.disk)
     const limits = limitsOf(options, await readTls(options, ports.disk))
     await tryAddress(ports.http, parseListen(options.listen), '--listen', limits)

@@ -1,8 +1,9 @@
 /** The options of a gateway. */
 import Type, { type Static } from 'typebox'
 import { MesetaError } from '../../protocol/errors.ts'
-import { parseHostPort } from '../../src/base/input/address.ts'
+import { hostPortText, parseHostPort } from '../../src/base/input/address.ts'
 import { isIpAddress } from '../../src/base/input/ip-address.ts'
+import { isLoopback } from '../../src/security/servers/server.ts'
 
 const count = (description: string, standard: number) =>
   Type.Integer({ minimum: 1, default: standard, description })
@@ -26,10 +27,16 @@ export const GatewayOptions = Type.Object({
   http_credentials: Type.String({
     default: '',
     description:
-      'credentials for HTTP: a file of "meseta security token", or Mesos\' credentials in JSON (default: no login required)',
+      'credentials for HTTP: a file of "meseta security token", or Mesos\' credentials in JSON (default: no login, which needs a loopback address or --open)',
     placeholder: 'FILE',
     path: true,
   }),
+  open: Type.Optional(
+    Type.Boolean({
+      description:
+        'without --http-credentials, let everybody who reaches the gateway over the network run commands on all agents',
+    }),
+  ),
   acls: Type.String({
     default: '',
     description:
@@ -89,6 +96,18 @@ export function parseAgentListeners(texts: readonly string[]): AgentListener[] {
     const problem = `agents: must be a host name and an address, as in web1=10.0.0.5:5051, not ${JSON.stringify(text)}`
     throw new MesetaError('USAGE', { problem })
   })
+}
+
+/** @throws MesetaError USAGE if other hosts could use the gateway without a login, and nobody has asked for that */
+export function checkExposure({ listen, agents, http_credentials, open }: GatewayOptions): void {
+  if (open || http_credentials.trim() !== '') return
+  const all = [parseListen(listen), ...parseAgentListeners(agents).map(({ address }) => address)]
+  const exposed = all.find(({ host }) => !isLoopback(host))
+  if (exposed === undefined) return
+  const problem =
+    `without logins, everybody who reaches ${hostPortText(exposed.host, exposed.port)} could run commands on all agents. ` +
+    'Give the gateway --http-credentials with the file of "meseta security token", or add --open if you trust that network'
+  throw new MesetaError('USAGE', { problem })
 }
 
 /** @throws MesetaError USAGE */

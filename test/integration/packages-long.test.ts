@@ -87,7 +87,7 @@ onHosts(
       const login = await host.run('meseta security issue node web --join')
       await host.run('meseta join - --dir /srv/web', login)
       await host.run(`chown -R meseta /srv/web
-      printf '%s\\n' MESETA_CONFIG=/srv/web/config.toml MESETA_GATEWAY_LISTEN=0.0.0.0:80 \\
+      printf '%s\\n' MESETA_CONFIG=/srv/web/config.toml MESETA_GATEWAY_LISTEN=0.0.0.0:80 MESETA_GATEWAY_OPEN=true \\
         MESETA_STATE_WORK_DIR=/srv/web/state >/etc/default/meseta@gateway
       systemctl start meseta@gateway`)
       await host.run(
