@@ -265,7 +265,7 @@ test('wildcards and routes for all hosts need a grant, and granted names belong 
     ['bob', 'lab.example', 'allowed'],
     ['bob', 'shop.example', 'allowed'],
     ['bob', 9000, 'allowed'],
-    ['bob', '*.com', `ask an administrator for "meseta team set lab --hosts '*.com'"`],
+    ['bob', '*.com', `ask an administrator for "meseta team set lab --hosts '+*.com'"`],
     ['bob', '*.example', 'ask an administrator'],
     ['bob', { path: '/api' }, 'may not route /api for all hosts'],
     ['bob', 80, 'may not route the port 80, which proxies share'],

@@ -192,7 +192,7 @@ function reasonAgainst(claims: Claims, host: string, isNew: boolean): string | u
   if (closestMatch(wildcards, host) > own) return inUse
   if (!host.startsWith('*') || own > 0) return undefined
   const verb = claims.hasSettings ? 'set' : 'add'
-  return `. Route exact host names, or ask an administrator for "meseta team ${verb} ${team} --hosts '${host}'"`
+  return `. Route exact host names, or ask an administrator for "meseta team ${verb} ${team} --hosts '+${host}'"`
 }
 
 /** How exact the best pattern is that covers a name or a pattern; 0 if none does. */

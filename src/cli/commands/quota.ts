@@ -1,14 +1,14 @@
 import { GetQuota, UpdateQuota } from '../../../protocol/operator/index.ts'
-import type { QuotaConfig, QuotaState } from '../../../protocol/v1/quota.ts'
+import type { QuotaState } from '../../../protocol/v1/quota.ts'
 import { usage } from '../../base/command-error.ts'
 import { didYouMean } from '../../base/input/suggestions.ts'
 import { namesIn } from '../../cluster/ids.ts'
 import * as option from '../../settings/option.ts'
 import { scalarsText } from '../../terminal/amounts.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
-import { parseAmounts, warnOfUnknownResources } from '../options/amounts.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
 import { noun } from '../options/command.ts'
+import { changeQuota, quotaText } from '../options/quota.ts'
 
 const ls = viewCommand({
   name: 'ls',
@@ -30,11 +30,12 @@ const set = clusterCommand({
   operands: '<role>',
   summary: 'Set the guarantees and limits of a role.',
   about:
-    'This replaces the previous quota of the role. Resources that are not named have no guarantee and no limit. A limit of 0 forbids the resource. The role shares the quota with its subroles. Guarantees beyond the resources of the agents, and limits below the current use, are refused without --force.',
+    'Only the named amounts change. "cpus:none" lifts one, and "none" all of that option. A limit of 0 forbids the resource. The role shares the quota with its subroles. Guarantees beyond the resources of the agents, and limits below the current use, are refused without --force.',
   examples: [
     ["meseta quota set eng --limit 'cpus:40;mem:65536'", 'at most this much'],
     ["meseta quota set eng --guarantee 'cpus:10' --limit 'cpus:10'", 'exactly this much'],
     ["meseta quota set eng --guarantee 'cpus:10' --force", 'even if the agents have less'],
+    ['meseta quota set eng --limit mem:none', 'lift only the limit on memory'],
   ],
   own: {
     guarantee: option.text('resources guaranteed to the role', 'RESOURCES'),
@@ -47,18 +48,8 @@ const set = clusterCommand({
     if (guarantee === '' && limit === '') {
       throw usage('give --guarantee or --limit; use "meseta quota rm" to remove a quota')
     }
-    const config: QuotaConfig = {
-      role,
-      ...(guarantee !== '' && { guarantees: parseAmounts(guarantee, '--guarantee') }),
-      ...(limit !== '' && { limits: parseAmounts(limit, '--limit') }),
-    }
-    await client.master(UpdateQuota, { update_quota: { force, quota_configs: [config] } })
-    await warnOfUnknownResources(client, config, terminal)
-    const parts = [
-      config.guarantees && `is guaranteed ${scalarsText(config.guarantees)}`,
-      config.limits && `is limited to ${scalarsText(config.limits)}`,
-    ]
-    terminal.out(`${role} ${parts.filter(Boolean).join(' and ')}\n`)
+    const change = { guarantee: guarantee || undefined, limit: limit || undefined, force }
+    terminal.out(`${quotaText(await changeQuota(client, role, change, terminal))}\n`)
   },
 })
 

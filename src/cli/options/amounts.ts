@@ -14,7 +14,7 @@ import {
 import { amountsOf } from '../../terminal/amounts.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
-type Amounts = NonNullable<QuotaConfig['limits']>
+export type Amounts = NonNullable<QuotaConfig['limits']>
 
 /**
  * Parses `cpus:4;mem:1GB`, `cpus:4,mem:1GB` or a JSON array of resources, into amounts by name.

@@ -2,7 +2,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { loginTags } from '../../../protocol/teams.ts'
-import { setShare } from '../../../src/cli/commands/team/settings.ts'
 import { explainRefusal, explainToMember } from '../../../src/cluster/refused-login.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
@@ -26,17 +25,6 @@ test('a member hears that a command which talks to nodes needs an administrator'
   writeFileSync(file, `a.${Buffer.from(claims).toString('base64url')}.b`)
   const refusal = 'the broker does not let this user subscribe to meseta.pid.asker-1.*'
   assert.match(explainToMember(file, refusal, 'meseta')?.advice ?? '', 'administrator')
-})
-
-test('a new limit names those that it lifts', async () => {
-  const configs = [{ role: 'shop', limits: { cpus: { value: 2 }, mem: { value: 100 } } }]
-  const answer = { get_quota: { status: { configs } }, get_agents: { agents: [] } }
-  const notes: string[] = []
-  const client = { master: async () => answer }
-  const terminal = { note: (text: string) => notes.push(text) }
-  for (const limit of ['disk:7GB', 'cpus:1,mem:1GB', 'none'])
-    await setShare(client as never, 'shop', { limit, force: false }, terminal as never)
-  assert.equal(notes, ['--limit replaces all limits, so shop now has none for cpus, mem.'])
 })
 
 test.run()

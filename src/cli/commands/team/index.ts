@@ -16,6 +16,7 @@ import { ignoreCodes } from '../../../cluster/refusals.ts'
 import { teamsOf } from '../../../cluster/teams.ts'
 import { directorySetting } from '../../../host/authority/place.ts'
 import { isWithin, teamOfRole, teamProblem } from '../../../security/acl/index.ts'
+import * as option from '../../../settings/option.ts'
 import { confirmed, outputSettings, yesSetting } from '../../../settings/shared-settings.ts'
 import { listJobs, listServices } from '../../../submit/client.ts'
 import { scalarsText } from '../../../terminal/amounts.ts'
@@ -24,6 +25,7 @@ import type { Terminal } from '../../../terminal/terminal.ts'
 import { durationText } from '../../../terminal/times.ts'
 import { clusterCommand, viewCommand } from '../../options/cluster-command.ts'
 import { noun } from '../../options/command.ts'
+import { refuseHoldings } from './holdings.ts'
 import { endMembership, memberCommand } from './members.ts'
 import { seccompNote, setShare, settingsOf, teamOptions, withRootImages } from './settings.ts'
 import { findTeam, type TeamRow, teamRowsOf } from './teams.ts'
@@ -40,13 +42,20 @@ const add = clusterCommand({
     ['meseta team add shop --limit cpus:8,mem:16GB', 'at most this much'],
     ['meseta team add lab --guarantee cpus:4 --weight 3', 'four CPUs for sure, and more if free'],
   ],
-  own: teamOptions,
+  own: {
+    ...teamOptions,
+    adopt: option.flag(
+      'give a new team the services, jobs, secrets and volumes that its role already has, and the teams below it',
+    ),
+  },
   async run({ client, options, operands: [name = ''], terminal }) {
-    const given = settingsOf(options)
-    const problem = teamProblem(name, given)
-    if (problem !== undefined) throw usage(problem)
     const { teams } = await teamsOf(client)
     const present = teams.find((each) => each.name === name)?.settings
+    const given = settingsOf(options, present)
+    const problem = teamProblem(name, given)
+    if (problem !== undefined) throw usage(problem)
+    const names = teams.map((each) => each.name)
+    if (!options.adopt && !names.includes(name)) await refuseHoldings(client, name, names)
     const settings = options.root_images ? withRootImages(given, present) : given
     // The share first, so that the team never exists without its limit.
     await setShare(client, name, options, terminal)
@@ -76,20 +85,20 @@ const set = clusterCommand({
   operands: '<name>',
   summary: 'Change the quota, the weight or the restrictions of a team.',
   about:
-    'Only the given options change. Each replaces its whole list, so --limit lifts the limits that it does not name. Running tasks keep the restrictions that they began with.',
+    'Only what is named changes. In a list, +NAME adds an entry, -NAME removes one, and "none" removes all. Running tasks keep the restrictions that they began with.',
   examples: [
     ['meseta team set shop --limit cpus:16,mem:32GB', 'another limit'],
-    ['meseta team set shop --capabilities NET_BIND_SERVICE', 'its tasks may ask for that'],
+    ['meseta team set shop --capabilities +NET_BIND_SERVICE', 'its tasks may also ask for that'],
     ['meseta team set lab --no-memory-limit --processes none', 'its tasks have no limits'],
   ],
   own: teamOptions,
   async run({ client, options, operands: [name = ''], terminal }) {
-    const given = settingsOf(options)
+    const { teams } = await teamsOf(client)
+    const team = findTeam(teams, name)
+    const given = settingsOf(options, team.settings)
     const hasSettings = Object.keys(given).length > 0 || options.root_images
     if (!hasSettings && (options.limit ?? options.guarantee ?? options.weight) === undefined)
       throw usage('give an option to change, such as --limit')
-    const { teams } = await teamsOf(client)
-    const team = findTeam(teams, name)
     const settings = options.root_images ? withRootImages(given, team.settings) : given
     if (hasSettings && team.settings === undefined)
       throw new CommandError(
@@ -137,7 +146,7 @@ const rm = clusterCommand({
   operands: '<name>',
   summary: 'Remove a team, with its quota, weight and grants of exclusive offers.',
   about:
-    'Its services and jobs must be removed first. Members who have no other team are revoked. Its volumes and secrets stay.',
+    'Its services and jobs must be removed first. Members who have no other team are revoked. Its volumes and secrets stay, and a new team of that name gets them only with --adopt.',
   examples: [['meseta team rm shop --yes', 'the team, and the logins of its members']],
   shared: yesSetting,
   own: directorySetting,

@@ -1,9 +1,8 @@
 /** The options of `meseta team add` and `meseta team set`. Those that are not given change nothing. */
 import Type from 'typebox'
-import { GetQuota, UpdateQuota, UpdateWeights } from '../../../../protocol/operator/index.ts'
+import { UpdateWeights } from '../../../../protocol/operator/index.ts'
 import type { Team } from '../../../../protocol/teams.ts'
-import type { QuotaConfig } from '../../../../protocol/v1/quota.ts'
-import { CommandError, codeOf, usage } from '../../../base/command-error.ts'
+import { usage } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { allCapabilities, imageCapabilities } from '../../../containers/images/index.ts'
 import { parseAmount } from '../../../resources/amount.ts'
@@ -11,7 +10,8 @@ import * as option from '../../../settings/option.ts'
 import type { Values } from '../../../settings/settings.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { parseAge } from '../../options/ages.ts'
-import { parseAmounts, warnOfUnknownResources } from '../../options/amounts.ts'
+import { changeQuota, quotaText } from '../../options/quota.ts'
+import { changedList } from './lists.ts'
 
 const text = (description: string, placeholder: string) =>
   Type.Optional(Type.String({ description, placeholder }))
@@ -19,7 +19,7 @@ const toggle = (description: string) => Type.Optional(Type.Boolean({ description
 
 export const teamOptions = {
   limit: text(
-    'the most that the team may take, as in cpus:8,mem:16GB; "none" lifts it',
+    'the most that the team may take, as in cpus:8,mem:16GB; cpus:none lifts one limit, and "none" all',
     'RESOURCES',
   ),
   guarantee: text('resources that are kept free for the team; "none" ends that', 'RESOURCES'),
@@ -60,22 +60,28 @@ export const teamOptions = {
 type Options = Values<typeof teamOptions>
 
 const isNone = (given: string) => given.trim().toLowerCase() === 'none'
-const listOf = (given: string) => (isNone(given) ? [] : given.split(/[\s,;]+/).filter(Boolean))
 
 /** @throws CommandError USAGE */
-export function settingsOf(options: Options): Partial<Team> {
+export function settingsOf(options: Options, present?: Team): Partial<Team> {
   const { own_user, users, new_privileges, capabilities, memory_limit, processes, files, hosts } =
     options
   const capability = (name: string): readonly string[] =>
     /^all$/i.test(name) ? allCapabilities : [name.toUpperCase().replace(/^CAP_/, '')]
-  const host = (name: string) => name.toLowerCase().replace(/\.$/, '')
+  const host = (name: string) => [name.toLowerCase().replace(/\.$/, '')]
   return {
     ...(own_user !== undefined && { own_user }),
     ...(options.member_users !== undefined && { member_users: options.member_users }),
     ...(options.job_ttl !== undefined && { job_ttl: secondsOf(options.job_ttl) }),
-    ...(users !== undefined && { users: listOf(users) }),
+    ...(users !== undefined && { users: changedList(present?.users ?? [], users, '--users') }),
     ...(new_privileges !== undefined && { new_privileges }),
-    ...(capabilities !== undefined && { capabilities: listOf(capabilities).flatMap(capability) }),
+    ...(capabilities !== undefined && {
+      capabilities: changedList(
+        present?.capabilities ?? [],
+        capabilities,
+        '--capabilities',
+        capability,
+      ),
+    }),
     ...(options.seccomp !== undefined && { seccomp: options.seccomp }),
     ...(memory_limit !== undefined && { memory_limit }),
     ...(options.shell_mem !== undefined && {
@@ -83,7 +89,9 @@ export function settingsOf(options: Options): Partial<Team> {
     }),
     ...(processes !== undefined && { processes: processesOf(processes) }),
     ...(files !== undefined && { files_mib: mebibytesOf(files, '--files') }),
-    ...(hosts !== undefined && { hosts: listOf(hosts).map(host) }),
+    ...(hosts !== undefined && {
+      hosts: changedList(present?.hosts ?? [], hosts, '--hosts', host),
+    }),
   }
 }
 
@@ -136,35 +144,8 @@ export async function setShare(
   terminal: Terminal,
 ): Promise<void> {
   if (limit !== undefined || guarantee !== undefined) {
-    const { configs } = (await client.master(GetQuota)).get_quota.status
-    const present = configs.find((each) => each.role === role)
-    const amounts = (given: string | undefined, flag: string, kept: QuotaConfig['limits'] = {}) => {
-      if (given === undefined) return kept
-      return isNone(given) ? {} : parseAmounts(given, flag)
-    }
-    const config = {
-      role,
-      guarantees: amounts(guarantee, '--guarantee', present?.guarantees),
-      limits: amounts(limit, '--limit', present?.limits),
-    }
-    await client
-      .master(UpdateQuota, { update_quota: { force, quota_configs: [config] } })
-      .catch((error) => {
-        if (codeOf(error) !== 'NOT_AVAILABLE') throw error
-        throw new CommandError('NOT_AVAILABLE', error.message, 'To set it anyway, add --force.')
-      })
-    for (const [kind, flag] of [
-      ['limits', '--limit'],
-      ['guarantees', '--guarantee'],
-    ] as const) {
-      const kept = Object.keys(config[kind])
-      const dropped = Object.keys(present?.[kind] ?? {}).filter((name) => !kept.includes(name))
-      if (kept.length > 0 && dropped.length > 0)
-        terminal.note(
-          `${flag} replaces all ${kind}, so ${role} now has none for ${dropped.join(', ')}.`,
-        )
-    }
-    await warnOfUnknownResources(client, config, terminal)
+    const quota = await changeQuota(client, role, { limit, guarantee, force }, terminal)
+    terminal.note(`${quotaText(quota)}.`)
   }
   if (weight !== undefined)
     await client.master(UpdateWeights, { update_weights: { weight_infos: [{ role, weight }] } })
