@@ -100,8 +100,12 @@ export const policyChanges = {
 
 /** Brokers and gateways report these tags of a login with each call. */
 export const loginTags = {
-  /** It has the login role `member`. Where there are teams, it needs one. */
+  /** It has the login role `member`, so it can do nothing without a team. */
   member: 'member',
-  /** It was issued for a team, so it needs one even if the cluster has lost its teams. */
+  /** It comes from `meseta team member`, which also renews it. */
   team: 'team',
+  /** A framework's login that runs tasks as `nobody` and mounts nothing, unless a rule allows more. */
+  restricted: 'restricted',
+  /** A read-only token for HTTP that reads nothing but metrics and targets. */
+  metrics: 'metrics',
 } as const

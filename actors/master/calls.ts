@@ -14,6 +14,7 @@ import { schemaReader } from '../../protocol/schema-reader.ts'
 import { abridged, clipped, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
 import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
+import { loginTags } from '../../protocol/teams.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { encodeAnswer } from '../../src/runtime/paging/index.ts'
 import { auditedForFramework } from './access/audit.ts'
@@ -143,6 +144,7 @@ function serveFramework(
   const speaker = caller === undefined ? forPrincipalOf(value) : undefined
   const person = personOf(caller ?? speaker, value)
   const answer = auditedForFramework(state, call, person, tell, cx)
+  const isRestricted = raw.caller_tags?.includes(loginTags.restricted) === true
   const refusalFor = (framework: Framework) =>
     validatePrincipal(state, framework, call, { caller, speaker }, cx)
   if (call.type === 'SUBSCRIBE') {
@@ -158,13 +160,16 @@ function serveFramework(
       const refusal = known ? refusalFor(known) : refusalOfNewId(state, id, { caller, speaker }, cx)
       if (refusal !== undefined) return answer(err(refusal))
     }
-    const subscribed = subscribe(state, subscription.value, format, cx)
+    const subscribed = subscribe(state, subscription.value, { format, isRestricted }, cx)
     if (subscribed.ok && (caller ?? speaker) === undefined) reserveSchedulerId(state, info, cx)
     if (subscribed.ok) reportIgnored(state.frameworks.get(subscribed.value.framework_id.value)!)
     return answer(subscribed)
   }
   const framework = frameworkOf(state, call)
   if (!framework.ok) return answer(framework)
+  // An older login of the same name has subscribed, and has more rights.
+  if (isRestricted && !framework.value.isRestricted)
+    return answer(err(failure('NOT_SUBSCRIBED', { framework_id: framework.value.id })))
   const principalError = refusalFor(framework.value)
   if (principalError !== undefined) return answer(err(principalError))
   reportIgnored(framework.value)

@@ -293,11 +293,13 @@ test('a stored document replaces the files of all nodes, until it is removed', a
   await w.stop()
 })
 
-test('members that an earlier release has issued need a team as soon as there is one', async () => {
+test('members that an earlier release has issued can do nothing without a team, also before the first one', async () => {
   const { w, admin, refusals } = await cluster({ member_logins: ['eve'] })
-  assert.equal(await refusals('eve'), allowed)
+  assert.equal(await refusals('eve'), teamless('eve'))
   await admin('ADD_TEAM', { name: 'shop', settings: {} })
   assert.equal(await refusals('eve'), teamless('eve'))
+  await admin('ADD_MEMBER', { team: 'shop', name: 'eve' })
+  assert.equal(await refusals('eve'), allowed)
   await w.stop()
 })
 

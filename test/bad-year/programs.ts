@@ -56,7 +56,7 @@ export class Programs {
     )
     const list = 'meseta service ls >/dev/null 2>&1 && echo command'
     this.#run(client, ['command'], `${asAnn} while sleep 1; do ${list}; done`)
-    const token = (await this.#cluster.meseta('security token olga')).trim()
+    const token = (await this.#cluster.meseta('security token olga --operator')).trim()
     for (const server of this.#cluster.servers) this.#run(server, ['web UI'], browse(token))
   }
 

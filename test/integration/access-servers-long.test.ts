@@ -60,7 +60,9 @@ async function issueAll(server: Server): Promise<Issued> {
   for (const name of [loginOfRole.member, ...httpLogins])
     tokens.set(
       name,
-      await server.run(`security token ${name}${name === 'screen' ? ' --read-only' : ''}`),
+      await server.run(
+        `security token ${name}${name === 'screen' ? ' --read-only' : ' --operator'}`,
+      ),
     )
   // With an admin's login and without the keys, the command cannot revoke her.
   const admin = `--nats-credentials ${join(folder, 'admin.creds')}`

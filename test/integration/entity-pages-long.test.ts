@@ -146,7 +146,7 @@ else {
     slow,
     async () => {
       for (const [token, heading] of [
-        [await server.run('security token ops'), 'o-17'],
+        [await server.run('security token ops --operator'), 'o-17'],
         [await server.run('security token screen --read-only'), 'You may not see this page'],
         [(await member('lab', 'bob')).token, 'You may not see this page'],
       ]) {

@@ -56,7 +56,7 @@ asRoot('a server that cannot save a revocation admits nobody until it can', slow
     await server.start('init --no-agent')
     await server.run('security issue operator eve')
     const eve = ['--nats-credentials', join(host.keys, 'credentials', 'eve.creds')].join(' ')
-    const token = await server.run('security token eve')
+    const token = await server.run('security token eve --operator')
     await server.run(`agent ls ${eve}`)
     await server.answers(token, 200)
 

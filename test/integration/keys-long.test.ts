@@ -76,7 +76,7 @@ onHosts('three servers and an agent run a service with a secret and volumes', sl
   await h1.run('meseta apply -f db.toml')
   old = {
     agentLine: lineFor('agent', lines),
-    token: await h1.run('meseta security token ops'),
+    token: await h1.run('meseta security token ops --operator'),
     processes: await until(processes, { what: 'two instances', ...patiently }),
     secretKey: await keysOfSecrets(h1),
     brokerKey: await h3.run(`cat ${server}/broker/key.pem`),
@@ -171,7 +171,7 @@ onHosts('the secret, the volumes and the team have stayed', slow, async () => {
 onHosts('after a restore, only confirmed logins work', slow, async () => {
   await issue('operator', 'bob')
   await issue('admin', 'boss')
-  const token = await h1.run('meseta security token ops')
+  const token = await h1.run('meseta security token ops --operator')
   await h1.run('meseta backup save backup --unencrypted')
   await issue('operator', 'later')
   await issue('admin', 'later-admin')

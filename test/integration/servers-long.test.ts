@@ -83,7 +83,7 @@ onHosts('a login for HTTP works at the gateways of all servers', slow, async () 
   const status = (header: string) =>
     h3.run(`curl -so /dev/null -w '%{http_code}' -H '${header}' http://127.0.0.1:5050/state`)
   assert.is(await status('Accept: */*'), '401')
-  const token = (await h1.run('meseta security token ops')).trim()
+  const token = (await h1.run('meseta security token ops --operator')).trim()
   await until(async () => (await status(`Authorization: Bearer ${token}`)) === '200', {
     what: 'the login',
     ...patiently,

@@ -110,6 +110,9 @@ test('a bad value or name is refused, and changes nothing', slow, async () => {
     ['team set shop --weight 2 --processes 1.5', 2, '--processes'],
     ['team set shop --files much', 2, '--files'],
     ['team set shop --hosts a/b', 2, 'is not a host name'],
+    ['team set lab --users redis', 2, 'does not say what becomes of postgres'],
+    ['team set lab --users -redis', 2, 'the list has no redis'],
+    ['security token anne', 2, '--operator'],
     ['team set shoq --weight 2', 3, 'Did you mean shop?'],
     ['team info sho', 3, 'there is no team sho'],
     ['team rm absent --yes', 3, 'there is no team absent'],
@@ -129,6 +132,17 @@ test('a team below another is shown to be open to its members', slow, async () =
     assert.match((await server.try(`team add ${name}`)).stderr, 'lab/x lies below the team lab')
   assert.match(await server.run('team info lab/x'), /^members +all of the team lab$/m)
   await server.run('team rm lab/x --yes')
+})
+
+test('a new team gets what a removed one has left only with --adopt', slow, async () => {
+  await server.run('team add old')
+  await server.run('storage create old/data --size 16')
+  await server.run('team rm old --yes')
+  await fails('team add old --limit cpus:1', 1, 'the storage old/data')
+  assert.not.match(await server.run('quota ls'), 'old')
+  assert.is(await server.run('team add old --adopt'), 'added the team old')
+  await server.run('storage rm old/data --yes')
+  await server.run('team rm old --yes')
 })
 
 test('advice names a job with the role of --role', slow, async () => {
@@ -181,7 +195,7 @@ test(
 )
 
 test('the name of a former member can do nothing until it is forgotten', slow, async () => {
-  const token = await server.run('security token bob')
+  const token = await server.run('security token bob --operator')
   await server.answers(token, 403)
   await fails('security can bob view_tasks root', 5, 'no: bob has left its teams')
   await server.run('team member forget bob')
@@ -237,7 +251,7 @@ const denying = (name: string) => ({
 })
 
 test('stored rules apply at once, and security can asks the cluster for them', slow, async () => {
-  const token = await server.run('security token ops')
+  const token = await server.run('security token ops --operator')
   await server.answers(token, 200, '/flags')
   await fails('acl rm --yes', 3, 'has no ACL document')
   assert.equal(JSON.parse(await server.run('acl get')), {})
@@ -307,7 +321,7 @@ asRoot('revoking an operator ends his shell, his login and his token', slow, asy
   const joe = await personWith(
     `meseta join ${await server.run('security issue operator joe --join')}`,
   )
-  const token = await server.run('security token joe')
+  const token = await server.run('security token joe --operator')
   await server.answers(token, 200)
   const ends = await openShell(joe.env)
   await server.run('security revoke joe --yes')

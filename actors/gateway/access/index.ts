@@ -1,7 +1,7 @@
 /**
  * Who may use a gateway. Without `--http-credentials`, everybody who can reach it. The principal of
- * a login is passed on to the masters, whose ACLs decide. Here only read-only logins are
- * restricted.
+ * a login is passed on to the masters, whose ACLs decide. Here only read-only logins and tokens for
+ * metrics are restricted.
  */
 
 import { type Failure, MesetaError } from '../../../protocol/errors.ts'
@@ -152,8 +152,15 @@ export function requiredAccessLevel({ url, method, headers }: Request): AccessLe
   // change.
   const isCall = wires.some((wire) => wire === headers.get('content-type'))
   if (own === '/api/v1' && isCall) return 'call'
-  return ['GET', 'HEAD'].includes(method) ? 'read' : 'write'
+  if (!['GET', 'HEAD'].includes(method)) return 'write'
+  return metricsPaths.has(own) ? 'metrics' : 'read'
 }
+
+const metricsPaths: ReadonlySet<string> = new Set([
+  '/metrics',
+  '/metrics/snapshot',
+  '/prometheus/targets',
+])
 
 /** Not READ_SESSION, which takes the output away from the user of the session. */
 const readOnlyCalls =

@@ -22,6 +22,7 @@ import { endpointOf, type Route } from '../http/paths.ts'
 import { CallRefused, refused } from '../http/responses.ts'
 import { GroupDeployments } from '../marathon/group-deployments.ts'
 import { FilteredMirror } from '../mirror/filtered.ts'
+import { withHiddenVariables } from './hidden-variables.ts'
 
 /** Number of logins whose results are cached. */
 const viewersMax = 100
@@ -33,30 +34,39 @@ const contextsByLogin = new WeakMap<GatewayContext, LRUCache<string, GatewayCont
  * @throws CallRefused for a member without a team
  */
 export function contextForLogin(request: Request, context: GatewayContext): GatewayContext {
-  const { principal, tags } = loginOf(request) ?? {}
+  const { principal, tags, readOnly = false } = loginOf(request) ?? {}
   if (principal === undefined) return context
   const refusal = refusalOfLogin(context.acls ?? noAcls, principal, tags)
   if (refusal !== undefined) throw new CallRefused(refusal)
   const viewers = entryOf(contextsByLogin, context, () => new LRUCache({ max: viewersMax }))
-  const cached = viewers.get(principal)
+  // A name has no colon, and its token may be replaced with one of another kind.
+  const key = `${principal}:${readOnly}`
+  const cached = viewers.get(key)
   const found =
     cached !== undefined && cached.acls === context.acls
       ? cached
-      : createLoginContext(principal, context)
-  viewers.set(principal, found)
+      : createLoginContext(principal, readOnly, context)
+  viewers.set(key, found)
   return found
 }
 
-function createLoginContext(principal: string, context: GatewayContext): GatewayContext {
+function createLoginContext(
+  principal: string,
+  readOnly: boolean,
+  context: GatewayContext,
+): GatewayContext {
   const { acls = noAcls, mirror } = context
-  const cluster = clusterOnBehalfOf(context.cluster, principal)
+  const shown = readOnly ? withHiddenVariables : undefined
+  const cluster = clusterOnBehalfOf(context.cluster, principal, shown)
   const own = { ...context, cluster, principal }
   const reads = new ReadCache(
     (call) => askMaster(call, own),
     () => cluster.clock.monotonic(),
   )
-  if (!hidesAnything(acls) && !acls.teams.has(principal)) return { ...own, reads }
-  const filtered = new FilteredMirror(mirror, mayOfLogin(own))
+  const seesAll = !hidesAnything(acls) && !acls.teams.has(principal)
+  if (seesAll && !readOnly) return { ...own, reads }
+  const filtered = new FilteredMirror(mirror, mayOfLogin(own), shown)
+  if (seesAll) return { ...own, reads, mirror: filtered }
   // A deployment would look finished to a login that does not see its services.
   return { ...own, reads, mirror: filtered, groupDeployments: new GroupDeployments() }
 }

@@ -29,8 +29,11 @@ type StreamActor<T> = (
   refused: (error: CallRefused) => void,
 ) => Omit<ChildSpec, 'restart'>
 
+/** The part of a document that a login may see. */
+export type Shown = <Document>(document: Document) => Document
+
 /** The same access, with the login in all calls. */
-export function clusterOnBehalfOf(cluster: Cluster, principal: string): Cluster {
+export function clusterOnBehalfOf(cluster: Cluster, principal: string, shown?: Shown): Cluster {
   const { traffic, agents, offerIds, retries, scheduler, clock } = cluster
   return {
     traffic,
@@ -46,7 +49,9 @@ export function clusterOnBehalfOf(cluster: Cluster, principal: string): Cluster 
     stream: (output, actorOf) => cluster.stream(output, actorOf),
     audit: (entry) => cluster.audit({ ...entry, by: principal }),
     call: (subject, call, timeoutMs) =>
-      cluster.call(subject, onBehalfOf(call, principal), timeoutMs),
+      cluster
+        .call(subject, onBehalfOf(call, principal), timeoutMs)
+        .then<Record<string, unknown>>(shown),
   }
 }
 

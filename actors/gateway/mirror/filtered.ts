@@ -1,6 +1,6 @@
 /**
  * The mirror as seen by one login, without the entries that the `view_...` rules of the ACLs hide
- * in the master's lists.
+ * in the master's lists, and without the parts of documents that it may not see.
  */
 
 import type { ClusterEvent, ClusterEventOf } from '../../../protocol/events.ts'
@@ -19,9 +19,11 @@ import {
   seenInfo,
   seesFramework,
 } from '../../../src/security/acl/index.ts'
+import type { Shown } from '../cluster/client.ts'
 import { entryOf } from '../entry-of.ts'
 import { Contents } from './contents.ts'
 import { Mirror } from './index.ts'
+import { TaskRow } from './tasks.ts'
 
 type Preemption = Pick<
   ClusterEventOf<'PREEMPTION_STARTED'>['preemption_started'],
@@ -46,13 +48,16 @@ function usedBy(framework: string, { tasks, executors }: Contents): Resources {
 export class FilteredMirror extends Mirror {
   readonly #whole: Mirror
   readonly #may: May
+  readonly #part: Shown | undefined
+  readonly #rows = new WeakMap<TaskRow, TaskRow>()
   readonly #agents = new WeakMap<AgentState, AgentState>()
   /** By framework and id, whether the login sees all tasks that have had this id. */
   readonly #seenIds = new WeakMap<Contents, Map<string, boolean>>()
   #filtered: { readonly whole: Contents; readonly version: number; readonly contents: Contents }
 
-  constructor(whole: Mirror, may: May) {
+  constructor(whole: Mirror, may: May, part?: Shown) {
     super()
+    this.#part = part
     this.#whole = whole
     this.#may = may
     const nothing = new Contents()
@@ -88,7 +93,9 @@ export class FilteredMirror extends Mirror {
 
   /** The event as the login sees it; undefined if it does not. */
   seen(event: ClusterEvent): ClusterEvent | undefined {
-    return this.#sees(event) ? this.#shown(event) : undefined
+    if (!this.#sees(event)) return undefined
+    const shown = this.#shown(event)
+    return this.#part?.(shown) ?? shown
   }
 
   seesRole(role: string): boolean {
@@ -116,8 +123,9 @@ export class FilteredMirror extends Mirror {
         this.#may('view_executors', userOf(executor)) &&
         this.#may('use_role', allocatedRole(executor.executor_info))
       )
-        contents.executors.push(executor)
-    for (const row of whole.tasks) if (this.#seesTask(row.user, row.role)) contents.tasks.put(row)
+        contents.executors.push(this.#part?.(executor) ?? executor)
+    for (const row of whole.tasks)
+      if (this.#seesTask(row.user, row.role)) contents.tasks.put(this.#row(row))
     for (const [id, framework] of contents.frameworks)
       if (framework !== whole.frameworks.get(id))
         contents.frameworks.set(id, {
@@ -148,6 +156,16 @@ export class FilteredMirror extends Mirror {
       .filter(({ role }) => this.#may('use_role', role))
       .map(({ by, ...offer }) => (by && isSeen(by.framework_id.value) ? { ...offer, by } : offer))
     return { ...framework, lending: { ...lending, taken } }
+  }
+
+  #row(row: TaskRow): TaskRow {
+    const part = this.#part
+    if (part === undefined) return row
+    return entryOf(this.#rows, row, () => {
+      const task = row.document()
+      const shown = part(task)
+      return shown === task ? row : new TaskRow(shown, row.list)
+    })
   }
 
   /** Equal for equal agents, so that readers can detect changes. */

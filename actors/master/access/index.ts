@@ -20,6 +20,10 @@ export {
  * The broker restricts the login of a framework to its own name. Others call as operators, as
  * "meseta run" does.
  */
-export function askerOf({ id, info: { principal } }: Pick<Framework, 'id' | 'info'>): Asker {
-  return { principal, kind: principal === id ? 'framework' : 'operator' }
+export function askerOf({
+  id,
+  info: { principal },
+  isRestricted,
+}: Pick<Framework, 'id' | 'info' | 'isRestricted'>): Asker {
+  return { principal, kind: principal === id ? 'framework' : 'operator', isRestricted }
 }

@@ -3,15 +3,28 @@
  */
 
 import type { OfferOperation, TaskInfo } from '../../../protocol/v1/index.ts'
-import { inTeamOf } from '../../../src/security/acl/index.ts'
+import { inTeamOf, mayDo } from '../../../src/security/acl/index.ts'
 import type { Acceptance } from '../offers/accept-state.ts'
 import { taskError } from '../offers/launch.ts'
 import { allocatedRole, askerOf, refusalOf } from './index.ts'
 import { permissionsForTask } from './permissions.ts'
+import { permissionsForPrivileges, withoutNewPrivileges } from './restricted.ts'
 import { permissionsForServiceStorage } from './service-storage.ts'
 
-/** The operation without refused tasks. A group is launched as a whole or not at all. */
+/** The operation as the framework may have it. */
 export function permittedLaunch(acceptance: Acceptance, operation: OfferOperation): OfferOperation {
+  const permitted = withoutRefused(acceptance, operation)
+  return mustKeepItsUser(acceptance) ? withoutNewPrivileges(permitted) : permitted
+}
+
+/** Agents confine the tasks of a team by its settings. */
+function mustKeepItsUser({ state: { access }, framework }: Acceptance): boolean {
+  if (!framework.isRestricted || access.acls.teams.has(framework.info.principal ?? '')) return false
+  return !mayDo(access, askerOf(framework), ['run_tasks', 'root'])
+}
+
+/** A group is launched as a whole or not at all. */
+function withoutRefused(acceptance: Acceptance, operation: OfferOperation): OfferOperation {
   const { launch, launch_group: group } = operation
   if (launch !== undefined) {
     const task_infos = (launch.task_infos ?? []).filter((task) => {
@@ -30,10 +43,12 @@ export function permittedLaunch(acceptance: Acceptance, operation: OfferOperatio
   return { type: 'UNKNOWN' }
 }
 
-function refused({ state, framework, agent, cx }: Acceptance, task: TaskInfo): string | undefined {
+function refused(acceptance: Acceptance, task: TaskInfo): string | undefined {
+  const { state, framework, agent, cx } = acceptance
   const resources = [...(task.resources ?? []), ...(task.executor?.resources ?? [])]
   const permissions = [
     ...permissionsForTask(framework, task),
+    ...(mustKeepItsUser(acceptance) ? permissionsForPrivileges(task) : []),
     ...permissionsForServiceStorage(resources, agent, framework.info.principal),
   ]
   const acls = inTeamOf(state.access.acls, framework.info.principal, allocatedRole(task))

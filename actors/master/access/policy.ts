@@ -60,8 +60,7 @@ function adoptPolicy(state: MasterState, cx: Context): void {
 }
 
 function withMemberLogins(policy: Policy, logins: readonly string[] = []): Policy {
-  const { teams, members } = policy
-  if (teams.length + members.length + teamsInAcls(policy.acls).size === 0) return policy
+  const { members } = policy
   const known = new Set(members.map(({ name }) => name))
   const others = logins.filter((name) => !known.has(name)).map((name) => ({ name, teams: [] }))
   return { ...policy, members: [...members, ...others] }

@@ -10,7 +10,6 @@ import {
   SuppressOffers,
   UpdateFrameworkOptions,
 } from '../../../protocol/allocator.ts'
-import type { Format } from '../../../protocol/codec.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { FairMap } from '../../../src/base/fair.ts'
 import type { Context } from '../../../src/runtime/index.ts'
@@ -64,6 +63,7 @@ function newFramework(state: MasterState, info: FrameworkInfo): Framework {
     failedOperations: [],
     drops: { count: 0, latest: new Map() },
     reportsDrops: false,
+    isRestricted: false,
     dropEvents: { endMs: 0, count: 0 },
     acquiring: undefined,
     probe: undefined,
@@ -109,6 +109,9 @@ function optionsOf(state: MasterState, framework: Framework): FrameworkOptions {
   }
 }
 
+/** What a SUBSCRIBE says besides its fields. */
+export type Subscriber = Pick<Framework, 'format' | 'isRestricted'>
+
 /**
  * Subscribes a framework, which is new if it is not `known`. It gets offers once it listens
  * (frameworks/liveness.ts).
@@ -117,7 +120,7 @@ export function subscribeFramework(
   state: MasterState,
   known: Framework | undefined,
   subscription: Subscription,
-  format: Format,
+  { format, isRestricted }: Subscriber,
   cx: Context,
 ): Framework {
   const framework = open(known ?? newFramework(state, subscription.framework_info))
@@ -126,6 +129,7 @@ export function subscribeFramework(
   else framework.reregisteredMs = cx.now()
   framework.phase = 'subscribing'
   framework.format = format
+  framework.isRestricted = isRestricted
   framework.answerMs = 0
   const { compact_offers } = subscription
   framework.compact = compact_offers && new CompactWriter(state.offers, compact_offers.cache_size)

@@ -249,6 +249,8 @@ export interface Framework {
   readonly drops: { readonly count: number; readonly latest: ReadonlyMap<string, DroppedCall> }
   /** Whether its subscription has asked for CALL_DROPPED. */
   readonly reportsDrops: boolean
+  /** Whether the login of its subscription has `loginTags.restricted`. */
+  readonly isRestricted: boolean
   readonly dropEvents: RateWindow
   /** Its ACCEPT that waits for the allocator, and its calls since then. Owned by offers/acquisition.ts. */
   acquiring: { readonly agent: Agent; calls: Array<() => void> } | undefined

@@ -9,7 +9,6 @@
  */
 import { UpdateFrameworkInfo } from '../../../protocol/agent.ts'
 import { RequestResources } from '../../../protocol/allocator.ts'
-import type { Format } from '../../../protocol/codec.ts'
 import { type Failure, fail, failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { CallOf, SubscribeReply } from '../../../protocol/scheduler.ts'
@@ -33,14 +32,15 @@ import { changeProblem, rolesOf, subscriptionProblem } from './validation.ts'
 export function subscribe(
   state: MasterState,
   { subscribe: subscription }: CallOf<'SUBSCRIBE'>,
-  format: Format,
+  subscriber: books.Subscriber,
   cx: Context,
 ): Result<SubscribeReply, Failure> {
   const { framework_info: info, requests = [] } = subscription
   const problem = subscriptionProblem(subscription) ?? requestsProblem(rolesOf(info), requests)
   if (problem !== undefined) return fail('INVALID_FRAMEWORK', { problem })
   const id = info.id?.value ?? ''
-  const refusal = refusalOf(state, askerOf({ id, info }), permissionsForSubscription(info), cx)
+  const asker = askerOf({ id, info, isRestricted: subscriber.isRestricted })
+  const refusal = refusalOf(state, asker, permissionsForSubscription(info), cx)
   if (refusal !== undefined) return err(refusal)
   const isRefused = state.completedFrameworks.has(id) && subscription.reuse_id !== true
   if (isRefused) return fail('FRAMEWORK_REMOVED')
@@ -50,7 +50,7 @@ export function subscribe(
     if (change !== undefined) return fail('INVALID_FRAMEWORK', { problem: change })
     endFormerStream(state, known, cx)
   }
-  const framework = books.subscribeFramework(state, known, subscription, format, cx)
+  const framework = books.subscribeFramework(state, known, subscription, subscriber, cx)
   if (known !== undefined || requests.length > 0) {
     cx.send(state.allocator, RequestResources, { framework_id: framework.id, requests })
   }

@@ -179,6 +179,10 @@ export function measureCalls(
   )
 }
 
+function isLimiting(tag: string): boolean {
+  return tag === loginTags.member || tag === loginTags.restricted
+}
+
 function receive(state: State, delivery: Delivery, cx: Context): void {
   const { subject, data, reply, caller, callerTags } = delivery
   const call: RawCall = {
@@ -186,7 +190,7 @@ function receive(state: State, delivery: Delivery, cx: Context): void {
     data,
     ...(reply !== undefined && { reply }),
     ...(caller !== undefined && { caller }),
-    ...(callerTags?.includes(loginTags.member) && { caller_tags: [...callerTags] }),
+    ...(callerTags?.some(isLimiting) && { caller_tags: [...callerTags] }),
   }
   const tally = state.tallies.bySubject.get(subject)
   if (tally !== undefined) tally.received++

@@ -80,6 +80,8 @@ export interface MemoryBroker
    * @param timing of the way to the broker, for connecting, subscribing and flushing
    */
   transport(owner: string, login?: string, timing?: Timing): Transport
+  /** The tags of logins by their names, which receivers get as `callerTags`. */
+  readonly tags: Map<string, readonly string[]>
   /**
    * Breaks the route between two brokers of a cluster: owners connected to one do not see the
    * subscriptions at the other, and vice versa.
@@ -118,6 +120,7 @@ class Broker extends Faults implements MemoryBroker, BrokerSide {
   readonly maxPayload: number
   readonly pendingBytesMax: number
   readonly resubscribeMs: number
+  readonly tags = new Map<string, readonly string[]>()
   readonly #options: MemoryBrokerOptions
   readonly #denials = new Set<Denial & { hits: number }>()
   readonly #lostRoutes = new Set<LostRoute>()
@@ -275,7 +278,15 @@ class Broker extends Faults implements MemoryBroker, BrokerSide {
       this.#stats.delivered++
       const { login: caller } = from
       const copy = new Uint8Array(data)
-      const delivery: Delivery = { subject, reply, caller, data: copy, noResponders: false }
+      const callerTags = caller === undefined ? undefined : this.tags.get(caller)
+      const delivery: Delivery = {
+        subject,
+        reply,
+        caller,
+        callerTags,
+        data: copy,
+        noResponders: false,
+      }
       target.deliver(from, to, delivery, this.#latency(from, target), astrayMs)
     }
   }

@@ -1,6 +1,7 @@
 /** What an operator who has the keys of the cluster should renew. */
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { loginTags } from '../../../protocol/teams.ts'
 import { Authority, type Issued } from '../../security/broker/authority.ts'
 import { claimsOf, sharesInbox } from '../../security/broker/tokens.ts'
 import type { Finding } from './finding.ts'
@@ -30,6 +31,7 @@ export function checkAuthority(credentials: string, nowMs: number): Finding[] {
   const directory = directoryOf(credentials)
   return [
     ...checkOutdated(authority, directory),
+    ...checkFrameworkLogins(authority.issued, directory, nowMs),
     ...checkExpiryDates(authority.issued, directory, nowMs),
     ...authority.dueCertificates(new Date(nowMs)).map(
       (what): Finding => ({
@@ -65,8 +67,7 @@ function checkOutdated({ outdated, issued }: Authority, directory: string): Find
   if (outdated.length === 0) return []
   const holders = issued.filter(({ role, revoked }) => outdated.includes(role) && !revoked)
   const names = [...new Set(holders.map(({ name }) => name))]
-  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
-  const who = names.length === 0 ? '' : ` (${names.slice(0, namesMax).join(', ')}${more})`
+  const who = names.length === 0 ? '' : ` (${namesText(names)})`
   return [
     {
       check: 'credentials',
@@ -75,6 +76,36 @@ function checkOutdated({ outdated, issued }: Authority, directory: string): Find
       next: `Rotate them, and do what the command says: meseta security rotate ${outdated.join(' ')} --dir ${directory}`,
     },
   ]
+}
+
+function checkFrameworkLogins(
+  issued: readonly Issued[],
+  directory: string,
+  nowMs: number,
+): Finding[] {
+  const older = issued.filter(
+    ({ role, tags = [], revoked, expires }) =>
+      role === 'framework' &&
+      !tags.includes(loginTags.restricted) &&
+      revoked === undefined &&
+      !(Date.parse(expires ?? '') <= nowMs),
+  )
+  const names = [...new Set(older.map(({ name }) => name))]
+  const [first] = names
+  if (first === undefined) return []
+  return [
+    {
+      check: 'framework-logins',
+      level: 'warn',
+      what: `an older release issued the logins of the frameworks ${namesText(names)}: without a rule, they may mount any host path, and run tasks as any user except root`,
+      next: `Allow what each needs with "meseta acl set", and replace its login: meseta security revoke ${first} --yes --dir ${directory} && meseta security issue framework ${first} --dir ${directory}`,
+    },
+  ]
+}
+
+function namesText(names: readonly string[]): string {
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
+  return `${names.slice(0, namesMax).join(', ')}${more}`
 }
 
 /** Later credentials of a name replace earlier ones. */

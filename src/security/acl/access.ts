@@ -2,8 +2,8 @@
  * Access control. The ACL document comes first. Where it has no rule, everything is allowed unless
  * logins are required (`--authenticate`). With logins, operators may do everything, because the
  * broker admits only operators to their subjects. Frameworks may use their own roles and principal,
- * and run tasks as any user except root and the users of nodes, who can read their logins. The
- * logins of teams have about the same rights, within their roles (teams.ts). A member without a team
+ * and run tasks as `nobody`. Those with a login that is not restricted may mount host paths, and be
+ * any user except root and the users of nodes, who can read their logins. The logins of teams have about the same rights, within their roles (teams.ts). A member without a team
  * has none.
  */
 
@@ -16,7 +16,7 @@ import { readJsonSetting } from '../../settings/json-setting.ts'
 import { nodeUser, serverUser } from '../servers/server.ts'
 import { type Action, actions } from './actions.ts'
 import { type Acls, decide, followedActions, isNumber, noAcls, parseAcls } from './rules.ts'
-import { isWithin, rolesOfFramework, teamOfRole } from './teams.ts'
+import { isRoleOfTeam, isWithin, rolesOfFramework, teamOfRole } from './teams.ts'
 
 /**
  * The last three have no rules. Anything that belongs to a role needs `use_role`, and only the logins
@@ -38,6 +38,9 @@ export type Permission = readonly [
   words?: string,
 ]
 
+/** The only user of a framework with a restricted login, where no rule names another. */
+const restrictedUser = 'nobody'
+
 export interface Access {
   readonly acls: Acls
   /** Whether the broker reports the caller. */
@@ -55,11 +58,13 @@ export interface Asker {
   /** Undefined for a client without a login, or a node of the cluster. */
   readonly principal: string | undefined
   readonly kind: 'operator' | 'framework'
+  /** For a framework: whether its login has `loginTags.restricted`. */
+  readonly isRestricted?: boolean
 }
 
 export function mayDo(
   { acls, authenticate }: Access,
-  { principal, kind }: Asker,
+  { principal, kind, isRestricted }: Asker,
   [action, given, , role]: Permission,
 ): boolean {
   const object = objectOf(action, given)
@@ -77,6 +82,7 @@ export function mayDo(
   if (team !== undefined) return mayMemberDo(acls, principal, team, action, object, role)
   const decision = decide(acls, principal, action, object)
   if (decision !== undefined) return decision.allowed
+  if (isRestricted) return acls.permissive ?? mayRestrictedDo(acls, principal ?? '', action, object)
   // Documents that were written for Mesos cannot allow this action, so they do not deny it.
   if (action === 'mount_host_paths') return acls.permissive !== false || !acls.rules.has(action)
   if (acls.permissive !== undefined) return acls.permissive
@@ -153,6 +159,13 @@ function mayMemberDo(
 function objectOf(action: Asked, given: string | undefined): string | undefined {
   const isRoot = given === '' || /^(?:root|\+?0+):/.test(given ?? '')
   return isRoot && actions.get(action) === 'users' ? 'root' : given
+}
+
+/** A team does not share its role with a framework that only happens to have its name. */
+function mayRestrictedDo(acls: Acls, principal: string, action: Action, object?: string): boolean {
+  if (actions.get(action) === 'users') return object === restrictedUser
+  if (actions.get(action) === 'roles' && isRoleOfTeam(acls, object)) return false
+  return isOwn(principal, action, object)
 }
 
 /** The default permissions of a framework. */
@@ -251,13 +264,12 @@ export function inTeamOf(
  * @param tags of its login, as the broker or a gateway knows them
  */
 export function refusalOfLogin(
-  { teams, teamRoles }: Acls,
+  { teams }: Acls,
   principal: string | undefined,
   tags: readonly string[] = [],
 ): Failure | undefined {
   if (principal === undefined) return undefined
-  const hasTeams = teams.size + teamRoles.size > 0
-  const isMember = tags.includes(loginTags.team) || (hasTeams && tags.includes(loginTags.member))
+  const isMember = tags.includes(loginTags.member) || tags.includes(loginTags.team)
   const roles = teams.get(principal) ?? (isMember ? [] : undefined)
   if (roles?.length !== 0) return undefined
   const refusal = failure('DENIED', { principal, action: 'use the cluster' })
@@ -298,7 +310,13 @@ export function refusalOf(
 ): Failure | undefined {
   for (const permission of permissions) {
     if (mayDo(access, asker, permission)) continue
-    const [action, object, reason = reasonForTask(asker, permission), , words] = permission
+    const [
+      action,
+      object,
+      reason = reasonForTask(asker, permission) ?? reasonForFramework(access, asker, action),
+      ,
+      words,
+    ] = permission
     const refusal = denied(asker.principal, action, objectOf(action, object), cx)
     const { message } =
       words === undefined ? refusal : failure('DENIED', { ...refusal.details, action: words })
@@ -313,6 +331,17 @@ function reasonForTask({ principal }: Asker, [action, object, , role]: Permissio
   const task = taskOfPrincipal(principal)
   const wouldHelp = task && mayTaskDo({ ...task, reserves: true }, action, object, role)
   return wouldHelp ? 'that needs the login "reservations"' : undefined
+}
+
+function reasonForFramework(
+  { acls }: Access,
+  { principal = '', isRestricted }: Asker,
+  action: Asked,
+): string | undefined {
+  if (!isRestricted || acls.teams.has(principal)) return undefined
+  return action === 'run_tasks' || action === 'mount_host_paths'
+    ? `a framework runs tasks as ${restrictedUser} and mounts no host paths, unless a rule of "meseta acl set" allows more`
+    : undefined
 }
 
 /** Logs a refused attempt. */

@@ -239,7 +239,7 @@ export class Authority {
       // Files without a revision let masters talk only to those in the list.
       if (before === undefined && user.role === 'master' && !this.masters.includes(user.name))
         this.#revise(this.#keys, `the new master ${user.name}`)
-      return [user]
+      return [user.role === 'framework' ? { ...user, tags: [loginTags.restricted] } : user]
     }, now)
     return this.#keys.revision !== before
   }
@@ -401,11 +401,13 @@ export class Authority {
   }
 
   #credentialsOf(holder: Holder, now: Date): Files {
-    const { role, name, expires, host, tags = this.find(name)?.tags ?? [loginTags.member] } = holder
+    const { role, name, expires, host } = holder
+    const ofMember = () => this.find(name)?.tags ?? [loginTags.member]
+    const tags = holder.tags ?? (role === 'member' ? ofMember() : undefined)
     const account = this.#accountOf(holder)
     const terms = {
       ...(account !== undefined && { account }),
-      ...(role === 'member' && { tags }),
+      ...(tags && { tags }),
       issued: now.toISOString(),
       ...(expires && { expires: expires.toISOString() }),
     }

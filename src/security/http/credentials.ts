@@ -7,6 +7,7 @@ import { createHash, timingSafeEqual } from 'node:crypto'
 import Type, { type Static } from 'typebox'
 import { Value } from 'typebox/value'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { loginTags } from '../../../protocol/teams.ts'
 
 const Credential = Type.Object(
   {
@@ -37,6 +38,15 @@ export interface Login {
   readonly tags?: readonly string[]
   /** Milliseconds since the Unix epoch. */
   readonly expiresMs?: number
+}
+
+/** Each is an option of `meseta security token`. */
+export type TokenKind = 'operator' | 'member' | 'read-only' | 'metrics'
+
+export function kindOf({ read_only, tags = [] }: Credential): TokenKind {
+  if (tags.includes(loginTags.metrics)) return 'metrics'
+  if (read_only) return 'read-only'
+  return tags.includes(loginTags.member) ? 'member' : 'operator'
 }
 
 export function digestOf(secret: string): string {

@@ -4,6 +4,7 @@
  * login from `loginOf`.
  */
 import { isDeepStrictEqual } from 'node:util'
+import { loginTags } from '../../../protocol/teams.ts'
 import type { Clock, Random } from '../../runtime/ports.ts'
 import { LoginAttempts } from './attempts.ts'
 import type { Login, Logins } from './credentials.ts'
@@ -14,10 +15,10 @@ import { signInPage } from './sign-in-page.ts'
 export { Logins, parseCredentials } from './credentials.ts'
 
 /**
- * `free` needs no login. `call` may read or write, depending on its body; before a write the server
+ * `free` needs no login. `metrics` is all that a token for metrics may read. `call` may read or write, depending on its body; before a write the server
  * calls `writeRefusal`.
  */
-export type AccessLevel = 'free' | 'read' | 'write' | 'call' | 'sign-in' | 'sign-out'
+export type AccessLevel = 'free' | 'metrics' | 'read' | 'write' | 'call' | 'sign-in' | 'sign-out'
 
 const unreadable = 'The gateway cannot read its logins. Its log says why.'
 const unguessableLength = 32
@@ -46,9 +47,15 @@ export function linkQuery(request: Request, page: string, query: URLSearchParams
 export function writeRefusal(request: Request): Response | undefined {
   const login = loginOf(request)
   if (login?.readOnly !== true) return undefined
-  return plain(403, `${login.principal} has read-only access.\nUse a login with write access.`, {
-    'meseta-error': 'DENIED',
-  })
+  return denied(`${login.principal} has read-only access.\nUse a login with write access.`)
+}
+
+function isForMetrics({ tags = [] }: Login): boolean {
+  return tags.includes(loginTags.metrics)
+}
+
+function denied(lines: string): Response {
+  return plain(403, lines, { 'meseta-error': 'DENIED' })
 }
 
 /** For the audit log. A wrong login has no name, because people type secrets into that field. */
@@ -96,6 +103,10 @@ export class HttpAccess {
     if (login === undefined) return unknown(request)
     logins.set(request, login)
     if (session !== undefined) sessions.set(request, session)
+    if (isForMetrics(login) && level !== 'metrics')
+      return denied(
+        `${login.principal} may read only metrics and targets.\nTo read more, use a token with --read-only.`,
+      )
     return level === 'write' ? writeRefusal(request) : undefined
   }
 
@@ -118,6 +129,7 @@ export class HttpAccess {
     const login = this.#check(present, principal, secret, client)
     if (login === 'wait') return signInPage(429, 'Too many attempts. Try again in a few seconds.')
     if (login === undefined) return signInPage(403, 'The name or the secret is wrong.')
+    if (isForMetrics(login)) return signInPage(403, 'This token is only for metrics.')
     this.#deps.onSignIn?.({ call: 'SIGN_IN', by: login.principal, client })
     // Preserves the part of the original address after `#`.
     const at = new URL(request.url).searchParams.get('at') ?? '/'

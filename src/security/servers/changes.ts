@@ -1,6 +1,7 @@
 /** Audit entries for a change of the shared authority. They come from its versions, so no command can omit them. */
 import { isDeepStrictEqual } from 'node:util'
 import type { AuditEntry } from '../audit/index.ts'
+import { kindOf } from '../http/credentials.ts'
 import { httpCredentialsFile, tokensIn } from '../http/token-file.ts'
 import { keysOf } from './broker-files.ts'
 import { addressText } from './server.ts'
@@ -50,10 +51,10 @@ const kinds: readonly Kind[] = [
     valid: ({ files }) =>
       tokensIn(Buffer.from(files[httpCredentialsFile] ?? ''))
         .filter(({ waiting }) => !waiting)
-        .map(({ principal, secret, secret_sha256, read_only, expires }) => ({
-          identity: `${principal} ${secret_sha256 ?? secret}`,
-          name: principal,
-          details: [read_only && 'read-only', until(expires)],
+        .map((token) => ({
+          identity: `${token.principal} ${token.secret_sha256 ?? token.secret}`,
+          name: token.principal,
+          details: [token.read_only && kindOf(token), until(token.expires)],
         })),
   },
   {

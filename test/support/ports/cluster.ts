@@ -75,7 +75,7 @@ export class Cluster {
     const place = ['--dir', directory, '--address', serverAddress, '--name', 'one']
     await this.#begin('init', ...place, '--foreground').says(/meseta join /)
     await this.call('ADD_TEAM', { name: 'lab', settings: {} })
-    this.token = await this.manage('security token ops')
+    this.token = await this.manage('security token ops --operator')
     await this.setSecret('site', pemOf(site))
     writeFileSync(host.path('web.toml'), service)
     await this.command('apply', '-f', host.path('web.toml'))

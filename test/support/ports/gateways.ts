@@ -108,7 +108,9 @@ async function signIn(cluster: Cluster, port: number, token: string): Promise<st
 
 /** Creates a token, and signs in with it everywhere. */
 export async function newLogin(cluster: Cluster, name: string, seconds?: number): Promise<Login> {
-  const token = await cluster.manage(`security token ${name}${seconds ? ` --ttl ${seconds}s` : ''}`)
+  const token = await cluster.manage(
+    `security token ${name} --operator${seconds ? ` --ttl ${seconds}s` : ''}`,
+  )
   const cookies = listeners.map(async (port) => {
     const options = { what: `the login of ${name}`, timeoutMs: 5000, intervalMs: 100 }
     return [port, await until(() => signIn(cluster, port, token), options)] as const

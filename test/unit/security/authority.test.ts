@@ -1,6 +1,8 @@
 /** What may change in an authority after years. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { readUserToken, tokenIn } from '../../../src/adapters/nats/user-token.ts'
+import { checkAuthority } from '../../../src/host/doctor/authority.ts'
 import { Authority } from '../../../src/security/broker/authority.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
@@ -53,6 +55,24 @@ test('certificates of brokers are renewed before they end', () => {
   assert.is(authority.needsCertificates(later), true)
   authority.reshape(given, later)
   assert.is.not(read(), before)
+})
+
+test('a new login of a framework is restricted, and a rotation keeps an older one as it is', () => {
+  const directory = temporaryDirectory('authority')
+  const given = { cluster: 'c', masters: ['m1'], brokers: [first!] }
+  const authority = Authority.create(directory, given, [{ role: 'framework', name: 'old' }], now)
+  authority.issue({ role: 'framework', name: 'new' }, now)
+  authority.rotate('framework', now)
+  const isRestricted = (name: string) =>
+    readUserToken(tokenIn(readFileSync(authority.credentialsPath(name), 'utf8')))?.tags.includes(
+      'restricted',
+    )
+  assert.equal(['old', 'new'].map(isRestricted), [false, true])
+
+  const findings = () => checkAuthority(authority.credentialsPath('new'), now.getTime())
+  assert.match(findings()[0]?.what ?? '', 'the frameworks old: without a rule')
+  authority.revoke('old', now)
+  assert.equal(findings(), [])
 })
 
 test.run()

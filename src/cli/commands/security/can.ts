@@ -64,13 +64,13 @@ export const canCommand = command({
     const { permissive } = acls
     if (action === 'mount_host_paths' && (permissive !== false || !acls.rules.has(action))) {
       terminal.out(
-        'no rule matches: tasks may; services and jobs only if the principal may run_tasks root\n',
+        `no rule matches: ${permissive ? 'tasks' : "an operator's tasks"} may; services and jobs only if the principal may run_tasks root\n`,
       )
       return exitCodes.ok
     }
     if (permissive === undefined) {
       terminal.out(
-        'no rule matches: operators may, frameworks only for their own roles and not as root\n',
+        'no rule matches: operators may, frameworks only for their own roles and as nobody\n',
       )
       return exitCodes.ok
     }

@@ -67,6 +67,14 @@ export const issueCommand = command({
       terminal.note(
         `Start ${name} with --join, and run "meseta log add ${name}". Then keep other nodes away from its log: meseta security init --masters ${[...authority.masters, name].join(',')} --yes`,
       )
+    if (role === 'member')
+      terminal.note(
+        `${name} can work only in a team: meseta team member add TEAM ${name} --no-login`,
+      )
+    if (role === 'framework')
+      terminal.note(
+        `${name} runs tasks as nobody and mounts no host paths, unless a rule allows more.`,
+      )
     const path = authority.credentialsPath(name)
     if (options.join) {
       const credentials = readFileSync(path, 'utf8')

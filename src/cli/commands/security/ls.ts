@@ -1,6 +1,6 @@
 import { directorySetting, placeOf } from '../../../host/authority/place.ts'
 import type { Issued } from '../../../security/broker/authority.ts'
-import type { Credential } from '../../../security/http/credentials.ts'
+import { type Credential, kindOf } from '../../../security/http/credentials.ts'
 import { readTokens, tokenFileOf } from '../../../security/http/token-file.ts'
 import * as option from '../../../settings/option.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
@@ -34,10 +34,11 @@ type Row = Partial<Omit<Issued, 'role' | 'waiting'>> & {
 }
 
 /** Without its secret, or the digest of that. */
-function rowOfToken({ principal, read_only, expires, waiting }: Credential): Row {
+function rowOfToken(token: Credential): Row {
+  const { principal, read_only, expires, waiting } = token
   return {
     name: principal,
-    role: read_only ? 'read-only token' : 'token',
+    role: read_only ? `${kindOf(token)} token` : 'token',
     ...(expires && { expires }),
     ...(waiting && { waiting }),
   }

@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { loginTags } from '../../../../protocol/teams.ts'
-import { commandError } from '../../../base/command-error.ts'
+import { commandError, usage } from '../../../base/command-error.ts'
+import { didYouMean } from '../../../base/input/suggestions.ts'
 import {
   checkName,
   defaultDirectory,
@@ -13,6 +14,7 @@ import {
 import { authorityOf } from '../../../host/doctor/authority.ts'
 import { Host } from '../../../host/files/host.ts'
 import { Authority } from '../../../security/broker/authority.ts'
+import type { Credential } from '../../../security/http/credentials.ts'
 import {
   newToken,
   readTokens,
@@ -33,11 +35,13 @@ export const tokenCommand = command({
   operands: '<name>',
   summary: 'Create a token for the HTTP APIs and the web pages.',
   about:
+    "A member's token has the rights of her teams. For any other name, an option must say what the token may do. " +
     'Prints the token, and writes its digest to a file for "meseta start gateway --http-credentials". This replaces any token ' +
     'with the same name. Gateways detect changes of the file. On a server, the token works at the gateways of all servers.',
   examples: [
-    ['meseta security token ops', 'for an operator'],
-    ['meseta security token screen --read-only', 'with read-only access'],
+    ['meseta security token ann', 'for the member ann'],
+    ['meseta security token ops --operator', 'for an operator'],
+    ['meseta security token prometheus --metrics', 'for metrics and targets'],
     ['meseta security token ops --revoke', 'remove the token of ops'],
   ],
   own: {
@@ -45,9 +49,14 @@ export const tokenCommand = command({
     file: option.text('the file that gateways use as --http-credentials', 'FILE', {
       default: defaultFile,
     }),
-    read_only: option.flag('allow only reading'),
+    operator: option.flag('allow all that an operator may, such as running commands as root'),
+    read_only: option.flag('allow only reading, without the values of variables'),
+    metrics: option.flag('allow only reading metrics, and the targets for Prometheus'),
+    member: option.flag("allow what the name's teams may, although it has no member's login"),
     ttl: option.text('period of validity, as in 90d (default: until revoked)', 'DURATION'),
-    revoke: option.flag('remove the token', { overrides: ['read_only', 'ttl'] }),
+    revoke: option.flag('remove the token', {
+      overrides: ['operator', 'read_only', 'metrics', 'member', 'ttl'],
+    }),
   },
   async run({ options, operands, terminal, sources }) {
     const [name = ''] = operands
@@ -56,13 +65,17 @@ export const tokenCommand = command({
     const lifeMs = options.ttl === '' ? undefined : parseDuration(options.ttl, '--ttl')
     const terms = {
       principal: name,
-      ...(options.read_only && { read_only: true }),
       ...(lifeMs !== undefined && { expires: new Date(Date.now() + lifeMs).toISOString() }),
     }
+    let isMember = false
     const edit = (path: string, authority: Authority | undefined) => {
-      if (!options.revoke) setToken(path, token, { ...terms, ...tagsOf(name, path, authority) })
-      else if (!removeToken(path, name))
-        throw commandError('NOT_FOUND', { kind: 'login', id: name })
+      if (options.revoke) {
+        if (!removeToken(path, name)) throw commandError('NOT_FOUND', { kind: 'login', id: name })
+        return
+      }
+      const rights = rightsOf(name, options, path, authority)
+      isMember = rights.tags?.includes(loginTags.member) === true
+      setToken(path, token, { ...terms, ...rights })
     }
     const place = options.file === defaultFile ? placeOf(options.dir, terminal) : undefined
     const isNamed =
@@ -81,6 +94,8 @@ export const tokenCommand = command({
     terminal.out(
       options.revoke ? `${name} is revoked${isAway ? ` in ${path}` : ''}\n` : `${token}\n`,
     )
+    if (isMember && sources.flags.has('--operator'))
+      terminal.note(`warning: ${name} is a member, so the token has only the rights of her teams.`)
     if (!options.revoke && !place?.isShared)
       terminal.note(`Gateways use it with: meseta start gateway --http-credentials ${path}`)
   },
@@ -97,11 +112,41 @@ function hasJoined({ file, env }: Sources): boolean {
   return !existsSync(login) || homes.some((home) => login.startsWith(`${home}/`))
 }
 
-/** The token of a member gives no more than her login. */
-function tagsOf(name: string, path: string, authority: Authority | undefined) {
+type Asked = Readonly<Record<'operator' | 'read_only' | 'metrics' | 'member', boolean>>
+
+/**
+ * The narrowest that is asked for. The token of a member gives no more than her login.
+ * @throws CommandError USAGE if nobody has named any rights
+ */
+function rightsOf(
+  name: string,
+  asked: Asked,
+  path: string,
+  authority: Authority | undefined,
+): Pick<Credential, 'read_only' | 'tags'> {
+  const known = memberTagsOf(name, path, authority)
+  const ofMember = asked.member && known.length === 0 ? [loginTags.member] : known
+  const read_only = asked.read_only || asked.metrics
+  if (ofMember.length === 0 && !read_only && !asked.operator) throw unnamedRights(name, authority)
+  const tags = asked.metrics ? [...ofMember, loginTags.metrics] : ofMember
+  return { ...(read_only && { read_only }), ...(tags.length > 0 && { tags }) }
+}
+
+function memberTagsOf(name: string, path: string, authority: Authority | undefined): string[] {
   const login = authority?.find(name)
-  if (login !== undefined && login.role !== 'member') return {}
+  if (login !== undefined && login.role !== 'member') return []
   const former = readTokens(path).find(({ principal }) => principal === name)?.tags ?? []
-  const tags = [...new Set([...former, ...(login ? (login.tags ?? [loginTags.member]) : [])])]
-  return tags.length === 0 ? {} : { tags }
+  const all = [...former, ...(login ? (login.tags ?? [loginTags.member]) : [])]
+  return [loginTags.member, loginTags.team].filter((tag) => all.includes(tag))
+}
+
+function unnamedRights(name: string, authority: Authority | undefined): Error {
+  const members = (authority?.holders ?? []).filter(({ role }) => role === 'member')
+  const guess = didYouMean(
+    name,
+    members.map((each) => each.name),
+  )
+  const choices =
+    'Say what the token may do: --operator (everything), --read-only, --metrics, or --member (what its teams may).'
+  return usage(`${name} is not a member's login`, guess ? `${guess}\n${choices}` : choices)
 }

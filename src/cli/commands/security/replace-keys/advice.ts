@@ -2,7 +2,7 @@
 import { loginTags } from '../../../../../protocol/teams.ts'
 import type { Authority, Issued } from '../../../../security/broker/authority.ts'
 import { nameProblem, roleNames } from '../../../../security/broker/roles.ts'
-import type { Credential } from '../../../../security/http/credentials.ts'
+import { type Credential, kindOf } from '../../../../security/http/credentials.ts'
 import { readTokens, tokenFileOf } from '../../../../security/http/token-file.ts'
 import { loginsOf, type Server } from '../../../../security/servers/server.ts'
 import type { Step } from '../steps.ts'
@@ -30,8 +30,11 @@ export function formerTokens(old: Authority): Credential[] {
 const ttlFor = (expires: string | undefined) => (expires === undefined ? '' : ' --ttl DURATION')
 
 /** @param dir the option `--dir`, if it is needed */
-export function tokenLine({ principal, read_only, expires }: Credential, dir: string): string {
-  return `meseta security token ${principal}${read_only ? ' --read-only' : ''}${ttlFor(expires)}${dir}`
+export function tokenLine(token: Credential, dir: string): string {
+  const { principal, tags = [], expires } = token
+  const kinds = new Set([kindOf(token), ...(tags.includes(loginTags.member) ? ['member'] : [])])
+  const flags = [...kinds].map((kind) => ` --${kind}`).join('')
+  return `meseta security token ${principal}${flags}${ttlFor(expires)}${dir}`
 }
 
 /** The commands that give each of them a new login. */
