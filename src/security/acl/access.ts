@@ -2,13 +2,14 @@
  * Access control. The ACL document comes first. Where it has no rule, everything is allowed unless
  * logins are required (`--authenticate`). With logins, operators may do everything, because the
  * broker admits only operators to their subjects. Frameworks may use their own roles and principal,
- * and run tasks as `nobody`. Those with a login that is not restricted may mount host paths, and be
- * any user except root and the users of nodes, who can read their logins. The logins of teams have about the same rights, within their roles (teams.ts). A member without a team
- * has none.
+ * and run tasks as `nobody`. Those whose login is not restricted may also mount host paths, and be
+ * any user except root and the users of nodes and services, who hold secrets. The logins of teams
+ * have about the same rights, within their roles (teams.ts). A member without a team has none.
  */
 
 import { type Failure, failure, MesetaError } from '../../../protocol/errors.ts'
 import { type TaskPrincipal, taskOfPrincipal } from '../../../protocol/task-logins.ts'
+import { taskUser } from '../../../protocol/task-user.ts'
 import { loginTags, type Team } from '../../../protocol/teams.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import type { Context, Disk } from '../../runtime/index.ts'
@@ -174,7 +175,7 @@ function isOwn(principal: string, action: Action, object = ''): boolean {
     case 'roles':
       return object === '*' || object === principal || object.startsWith(`${principal}/`)
     case 'users':
-      return !['root', serverUser, nodeUser].includes(object) && !isNumber(object)
+      return !['root', serverUser, nodeUser, taskUser.name].includes(object) && !isNumber(object)
     case 'reserver_principals':
     case 'creator_principals':
     case 'framework_principals':
