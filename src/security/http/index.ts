@@ -119,7 +119,8 @@ export class HttpAccess {
   }
 
   async #signIn(request: Request, client: string): Promise<Response> {
-    if (request.method !== 'POST') return signInPage(200)
+    if (request.method !== 'POST')
+      return signInPage(200, undefined, request.headers.get('sec-fetch-site') === 'none')
     if (!(Number(request.headers.get('content-length') ?? Number.NaN) <= formBytesMax))
       return signInPage(413, 'The form is too long.')
     const form = new URLSearchParams(await request.text())

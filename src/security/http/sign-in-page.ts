@@ -13,13 +13,22 @@ button { background: #2f66dd; color: #fff; border-color: #2f66dd; cursor: pointe
 p { margin: 0 }
 `
 
-/** Makes the key of the session. It never arrives in an address, where another page could choose it. */
+/**
+ * Makes the key of the session. It never arrives in an address, where another page could choose it.
+ * The address that `meseta up` prints has a token after its `#`.
+ */
 const script = `
 document.forms[0].addEventListener('submit', ({ target }) => {
   const bytes = crypto.getRandomValues(new Uint8Array(32))
   target.elements.key.value = btoa(String.fromCharCode(...bytes))
   localStorage.setItem('${sessionKeyItem}', target.elements.key.value)
 })
+const token = new URLSearchParams(location.hash.slice(1)).get('token')
+if (token !== null) {
+  history.replaceState(null, '', location.pathname + location.search)
+  document.forms[0].elements.secret.value = token
+  if ('opened' in document.forms[0].dataset) document.forms[0].requestSubmit()
+}
 `
 
 const sourceOf = (text: string): string =>
@@ -34,8 +43,11 @@ const policy = [
   "base-uri 'none'",
 ].join('; ')
 
-/** @param problem why the last attempt failed */
-export function signInPage(status: number, problem?: string): Response {
+/**
+ * @param problem why the last attempt failed
+ * @param isOpenedByUser a link on another site must not sign her in with that site's token
+ */
+export function signInPage(status: number, problem?: string, isOpenedByUser = false): Response {
   const alert = problem === undefined ? '' : `<p role="alert">${problem}</p>\n`
   const html = `<!doctype html>
 <html lang="en">
@@ -46,7 +58,7 @@ export function signInPage(status: number, problem?: string): Response {
 <style>${style}</style>
 </head>
 <body>
-<form method="post">
+<form method="post"${isOpenedByUser ? ' data-opened' : ''}>
 <h1>Sign in to meseta</h1>
 ${alert}<label>Name, if you have no token
 <input name="principal" autocomplete="username" autocapitalize="none"></label>
