@@ -5,7 +5,7 @@ import { assert, suite } from '../support/suite.ts'
 const test = suite('the value of a secret')
 const stored = (input) => Buffer.from(typedSecret(Buffer.from(input)))
 
-test('a text loses what editors and shells add, and nothing else', () => {
+test('a single line loses what editors and shells add, and nothing else', () => {
   const utf16 = Buffer.from('\ufeffsésame\r\n', 'utf16le')
   const inputs = [
     'sésame',
@@ -16,7 +16,12 @@ test('a text loses what editors and shells add, and nothing else', () => {
     Buffer.from(utf16).swap16(),
   ]
   for (const input of inputs) assert.is(stored(input).toString(), 'sésame')
-  assert.is(stored(' a \r\nb \n\n').toString(), ' a \r\nb \n')
+  assert.is(stored(' a \n').toString(), ' a ')
+})
+
+test('a text of several lines, such as a key, keeps its final newline', () => {
+  for (const text of ['-----BEGIN\nb3Bl\n-----END\n', ' a \r\nb \r\n', 'a\n\n'])
+    assert.is(stored(text).toString(), text)
 })
 
 test('binary data is refused, and the advice is --exact', () => {

@@ -24,14 +24,16 @@ const set = command({
   operands: '<name>',
   summary: 'Store the value of a secret, which is read from standard input.',
   about:
-    'The final newline of a text is not part of the value. On a terminal, the command asks for one line and does not show it. Services that use the secret begin a rolling update. The value cannot be read back.',
+    'A single line loses its final newline, and a longer text keeps it. On a terminal, the command asks for one line and does not show it. Services that use the secret begin a rolling update. The value cannot be read back.',
   examples: [
     ['openssl rand -base64 24 | meseta secret set db-password', 'a random password'],
-    ['meseta secret set --exact deploy-key < id_ed25519', 'a file, byte for byte'],
+    ['meseta secret set deploy-key < id_ed25519', 'a key from a file'],
   ],
   shared: { ...connectionSettings, ...roleSetting, ...outputSettings },
   own: {
-    exact: option.flag('keep every byte, also a final newline; the value may be binary or empty'),
+    exact: option.flag(
+      'keep every byte, also the newline of a single line; the value may be binary or empty',
+    ),
   },
   async run({ options, operands: [name = ''], terminal }) {
     // It is not quoted, because NAME=VALUE is a likely mistake.
