@@ -1,4 +1,4 @@
-/** The options of an agent. The defaults match Mesos. */
+/** The options of an agent. Most defaults match Mesos. */
 import Type, { type Static } from 'typebox'
 
 const ms = (defaultMs: number, description: string) =>
@@ -74,7 +74,7 @@ export const AgentOptions = Type.Object({
   kill_tasks_on_stop: Type.Boolean({
     default: false,
     description:
-      'when the agent is stopped, kill all tasks first and report how they ended; otherwise they keep running',
+      'when the agent is stopped, kill all tasks first and report how they ended; otherwise they keep running, unless the host shuts down',
   }),
   authenticate: Type.Boolean({
     default: false,
@@ -99,7 +99,18 @@ export const AgentOptions = Type.Object({
     2000,
     'time executors have to resubscribe after the agent restarts',
   ),
-  executor_shutdown_grace_ms: ms(5000, 'time between SHUTDOWN and SIGKILL'),
+  executor_shutdown_grace_ms: ms(
+    10_000,
+    'time between SHUTDOWN and SIGKILL, unless the executor or task has its own',
+  ),
+  stop_grace_max_ms: Type.Integer({
+    minimum: 0,
+    // systemd forces a shutdown after half an hour.
+    maximum: 1_500_000,
+    default: 600_000,
+    description:
+      'longest grace period of a task when the host shuts down, or with --kill-tasks-on-stop, ms',
+  }),
   executor_heartbeat_ms: ms(15_000, 'interval of heartbeats to executors'),
   recovery_timeout_ms: ms(900_000, 'how long executors wait for their agent to come back'),
   update_retry_min_ms: ms(10_000, 'first delay before an unacknowledged status update is resent'),
@@ -152,7 +163,7 @@ export const AgentOptions = Type.Object({
     minimum: 0,
     default: 0,
     description:
-      'size in MB at which stdout and stderr of a task are rotated; the previous file is kept as stdout.1. 0: never',
+      'size in MB at which stdout and stderr of a task are rotated, except for jobs; the previous file is kept as stdout.1. 0: never',
   }),
   output_times_interval_ms: ms(
     10_000,

@@ -131,9 +131,9 @@ export interface AgentState extends AgentArgs {
   epoch: number
   pingTimeoutMs: number
   /**
-   * The node is stopping: the tasks end first if they must, then the agent accepts nothing more.
+   * The node is stopping: the tasks end first if they must, their ends are reported, then the agent accepts nothing more.
    */
-  stop: 'ENDING' | 'CLOSING' | undefined
+  stop: 'ENDING' | 'REPORTING' | 'CLOSING' | undefined
   /** Increases with each attempt to register. Answers to earlier ones are ignored. */
   attempt: number
   detector: Pid | undefined

@@ -47,7 +47,7 @@ import {
   retryMs,
 } from './record.ts'
 import { type Program, recordedOutput, spawnOptions } from './spawn.ts'
-import { stopInImage, stopSignalOf, withStopSignal } from './stop.ts'
+import { stopInImage, stopShellInDocker, stopSignalOf, withStopSignal } from './stop.ts'
 import { fillStorage } from './storage.ts'
 import { requireUser } from './user.ts'
 
@@ -68,8 +68,13 @@ export interface Container {
   pid: number | undefined
   /** The command's process group, once it is known. */
   group: number | undefined
+  /** It was asked to end, so it lasts as long as any of its processes. */
+  isStopping: boolean
   ended: boolean
 }
+
+/** Time for the launcher to read the usage of a killed command, before its control group is removed, ms. */
+const remainsMs = 250
 
 export function newContainer(run: ContainerPaths, support: HostSupport | undefined): Container {
   return {
@@ -81,6 +86,7 @@ export function newContainer(run: ContainerPaths, support: HostSupport | undefin
     preparing: undefined,
     pid: undefined,
     group: undefined,
+    isStopping: false,
     ended: false,
   }
 }
@@ -257,9 +263,16 @@ export function signal(
     cx.job(async () => preparing.abort())
     return
   }
+  // During a stop, a daemon outside the group may be all that still runs.
+  if (name === 'SIGKILL' && container.isStopping && retries === retriesMax)
+    cx.after('remains', remainsMs, () => {
+      if (!container.ended) cx.job(async () => ports.processes.endRemains(run.control))
+    })
   cx.job(
     async () => {
       const group = container.group ?? (await readFirst(run, ports))?.pid
+      if (group !== undefined && name !== 'SIGKILL')
+        await ports.processes.keepRemains?.(run.control, name)
       return { group, hit: group !== undefined && ports.processes.kill(group, name, true) }
     },
     (outcome) => {
@@ -274,6 +287,14 @@ export function signal(
 /** Asks the command to end, with the stop signal of its container. */
 export function stop(container: Container, info: ContainerInfo | undefined, cx: Context): void {
   const wanted = info?.stop_signal
+  container.isStopping = true
+  if (info?.type === 'DOCKER' && !container.ended) {
+    cx.job(
+      () => stopShellInDocker(container.run, cx.ports),
+      () => signal(container, 'SIGTERM', cx),
+    )
+    return
+  }
   if (info?.mesos?.image === undefined || container.ended) {
     signal(container, wanted === undefined ? 'SIGTERM' : stopSignalOf(wanted), cx)
     return

@@ -4,6 +4,7 @@
  */
 import { signalNumber } from '../../src/containers/signals.ts'
 import { type Disk, type Ports, processSignals } from '../../src/runtime/index.ts'
+import { dockerState } from './launchers/docker.ts'
 import { type ContainerPaths, setupPath } from './paths.ts'
 import { readText, writeText } from './record.ts'
 import type { Program } from './spawn.ts'
@@ -21,7 +22,7 @@ export function stopSignalOf(wanted = '', ofImage = ''): number {
 
 /**
  * Makes a shell wait for its current command after the signal, and then exit. As process 1 it would
- * go on with the next one. Elsewhere it would exit at once, and the command would be killed.
+ * go on with the next one. Elsewhere it would ignore some signals, such as SIGQUIT in bash.
  */
 export function endingOn(signal: number, script: string): string {
   return signal === processSignals.SIGKILL ? script : `trap exit ${signal}; ${script}`
@@ -65,9 +66,40 @@ export async function stopInImage(
   const pid = Number(await readText(firstPidPath(run), ports))
   if (!(pid > 1)) return 'starting'
   const { signal, isShell } = JSON.parse(text) as StopRequest
+  if (await stopShell(pid, signal, ports).catch(() => false)) return 'sent'
   // A program with a handler ends its children in its own way. A wrapper without one never would.
   const isHandled = await hasHandler(pid, signal, ports)
   return ports.processes.kill(pid, signal, isShell || !isHandled) ? 'sent' : 'unknown'
+}
+
+/** Docker signals only process 1. Resolves when a shell in that place has no children left. */
+export async function stopShellInDocker(run: ContainerPaths, ports: Ports): Promise<void> {
+  const state = await dockerState(run, ports)
+  if (state === undefined) return
+  const { Id, State, Config } = state
+  // The daemon's ids mean other processes to an agent in a container.
+  if (!(await readText(`/proc/${State.Pid}/cgroup`, ports)).includes(Id)) return
+  await stopShell(State.Pid, stopSignalOf(Config.StopSignal), ports)
+}
+
+/**
+ * The end of process 1 kills all others, and a shell ends as soon as a script below it does. So the shell
+ * is suspended until they have ended. False if the process is no shell, or its script handles the signal.
+ */
+async function stopShell(pid: number, signal: number, ports: Ports): Promise<boolean> {
+  const { processes } = ports
+  const [program = '', ...args] = (await readText(`/proc/${pid}/cmdline`, ports)).split('\0')
+  if (processes.endChildren === undefined || !/(^|\/)(a|ba|da|k|z)?sh$/.test(program)) return false
+  const isHandled = await hasHandler(pid, signal, ports)
+  const [, script = ''] = args
+  const hasOnlyOurTrap = script.startsWith(endingOn(signal, '')) && script.lastIndexOf('trap') === 0
+  if (isHandled && !hasOnlyOurTrap) return false
+  processes.kill(pid, 'SIGSTOP', false)
+  processes.kill(pid, signal, true)
+  await processes.endChildren(pid, signal)
+  // Without a handler it would go on with its next command.
+  processes.kill(pid, isHandled ? 'SIGCONT' : 'SIGKILL', false)
+  return true
 }
 
 /** False if the process has ended. */

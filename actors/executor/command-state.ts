@@ -50,8 +50,8 @@ interface Kill {
   graceMs: number
 }
 
-/** Default grace period, ms. */
-export const killGraceMs = 3000
+/** Default grace period, as in Docker, ms. */
+export const killGraceMs = 10_000
 
 export function newCommandState(args: CommandArgs): CommandState {
   return {

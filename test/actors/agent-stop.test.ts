@@ -12,7 +12,7 @@ const forever = (id: string, more: Partial<TaskInfo> = {}) =>
 const graceMs = 5000
 
 function start(more: object = {}): Promise<AgentLab> {
-  const options = { kill_tasks_on_stop: true, executor_shutdown_grace_ms: graceMs }
+  const options = { kill_tasks_on_stop: true, stop_grace_max_ms: graceMs }
   return AgentLab.start({ ...options, ...more })
 }
 
@@ -56,6 +56,28 @@ test('an agent told to end its tasks leaves when all kills are acknowledged', as
   assert.equal(lab.report().tasks, [])
   await lab.world.stop()
 })
+
+for (const [state, isEnded] of [
+  ['stopping', true],
+  ['running', false],
+] as const)
+  test(`tasks ${isEnded ? 'get their whole grace' : 'go on'} if systemd is ${state}`, async () => {
+    const lab = await AgentLab.start()
+    const { disk, processes } = lab.world.ports('a')
+    await lab.world.run(disk.makeDirectory('/run/systemd/system'))
+    const asksSystemd = ({ args }: { readonly args: readonly string[] }) =>
+      args.join().includes('is-system-running')
+    processes.script(asksSystemd, { runMs: 0, exitCode: isEnded ? 0 : 1 })
+    deafen(lab)
+    await lab.run([forever('deaf', { kill_policy: { grace_period: { nanoseconds: 40e9 } } })])
+    const took = await stopping(lab)
+    assert.is(Math.round(took / 10_000), isEnded ? 4 : 0)
+    assert.is(lab.alive.length, isEnded ? 0 : 1)
+    await lab.startAgent()
+    await lab.world.advance(5000)
+    if (isEnded) assert.equal(lab.outcome('deaf'), ['TASK_KILLED', 'REASON_AGENT_DRAINING'])
+    await lab.world.stop()
+  })
 
 test('an agent without tasks leaves at once, registered or not', async () => {
   const lab = await start()
@@ -216,7 +238,7 @@ test('stopping an agent that is already leaving does not hurry it', async () => 
   lab.master.send(lab.node, ShutdownAgent, { epoch: 1, message: 'removed' })
   await lab.world.settle()
   const took = await stopping(lab)
-  assert.ok(took >= 3000 && took < 4000, `${took}`)
+  assert.ok(took >= 10_000 && took < 11_000, `${took}`)
   assert.equal(lab.alive, [])
   assert.is(lab.master.updates.length, length)
   await lab.world.stop()

@@ -63,7 +63,7 @@ test('a program gets its subjects and its context in the environment', async () 
     MESOS_CHECKPOINT: '1',
     MESOS_RECOVERY_TIMEOUT: '15mins',
     MESOS_SUBSCRIPTION_BACKOFF_MAX: '2secs',
-    MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD: '5secs',
+    MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD: '10secs',
     MESOS_HTTP_COMMAND_EXECUTOR: '0',
     LANG: 'C.UTF-8',
     HOME: '/root',

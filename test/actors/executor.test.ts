@@ -285,7 +285,7 @@ test('a kill sends SIGTERM, then SIGKILL to the whole group when the grace perio
   await scene.begin(commandTask('t1', 'family'))
   assert.is(scene.processes.running().length, 2)
   await scene.kill()
-  assert.is(await scene.lifetime(), 3000)
+  assert.is(await scene.lifetime(), 10_000)
   await scene.world.settle()
   assert.equal(scene.states.slice(2), ['TASK_KILLING', 'TASK_KILLED'])
   assert.is(scene.last?.message, 'Command terminated by signal 9')
@@ -368,7 +368,7 @@ test('a task that exceeds its time limit is killed without grace, and has failed
 
 test('a shutdown kills the task, with its own grace period or the given limit', async () => {
   for (const [task, limitMs, expected] of [
-    [{}, undefined, 3000],
+    [{}, undefined, 5000],
     [graced(8), undefined, 8000],
     [graced(8), 2000, 2000],
     [graced(1), 2000, 1000],

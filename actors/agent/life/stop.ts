@@ -1,6 +1,6 @@
 /**
  * The orderly end of the agent's process. By default tasks continue, and are recovered at the next
- * start. With `kill_tasks_on_stop` they end first. The agent then accepts no new ones, and waits
+ * start. With `kill_tasks_on_stop`, or if the host shuts down, they end first. The agent then accepts no new ones, and waits
  * until the schedulers have acknowledged all ends, or until there has been no acknowledgement for a
  * while. Undelivered statuses are on disk, and are sent after the next start.
  */
@@ -12,28 +12,44 @@ import { isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'
 import { shutDownExecutor } from '../tasks/kill.ts'
 import { end } from '../tasks/orders.ts'
+import { isHostShuttingDown } from './host-shutdown.ts'
 
 /** How long to wait for one more acknowledgement after all tasks have ended, ms. */
 const lastAcknowledgementMs = 2000
-/** Time to write the ends of the last tasks, and to close the store, ms. */
-const closingMs = 3000
+/** Time for all that does not wait for a task: the last acknowledgements, and closing the store, ms. */
+const closingMs = 10_000
 
 /** Maximum time for an agent to stop, ms. */
 export function stopMs(options: AgentOptions): number {
-  const endingMs = options.kill_tasks_on_stop
-    ? options.executor_shutdown_grace_ms + lastAcknowledgementMs
-    : 0
-  return Math.max(10_000, endingMs + closingMs)
+  return options.stop_grace_max_ms + closingMs
 }
 
 /** The node goes down. */
 export function stop(state: AgentState, cx: Context): void {
   // It is already ending because its master told it to leave.
   if (state.phase === 'TERMINATING') return
-  if (!state.options.kill_tasks_on_stop) {
-    close(state, cx)
+  giveUpLater(cx)
+  if (state.options.kill_tasks_on_stop) {
+    beginEnding(state, cx)
     return
   }
+  cx.job(
+    () => isHostShuttingDown(cx.ports),
+    (outcome) => {
+      if (state.phase === 'TERMINATING' || state.stop !== undefined) return
+      if (!outcome.ok || !outcome.value) return close(state, cx)
+      cx.log('info', 'the host is shutting down: stopping its tasks')
+      beginEnding(state, cx)
+    },
+  )
+}
+
+/** A recovery or a disk that hangs must not hold up the stop for as long as a task may. */
+function giveUpLater(cx: Context): void {
+  cx.after('give up', closingMs, () => cx.stop())
+}
+
+function beginEnding(state: AgentState, cx: Context): void {
   state.stop = 'ENDING'
   // Before recovery has finished it is not known what must end.
   if (state.phase !== 'RECOVERING') cx.raise({ type: 'END_TASKS' })
@@ -41,7 +57,8 @@ export function stop(state: AgentState, cx: Context): void {
 
 /** Each task has its own grace period, limited by the agent's. */
 export function endTasks(state: AgentState, cx: Context): void {
-  const mostMs = state.options.executor_shutdown_grace_ms
+  cx.cancel('give up')
+  const mostMs = state.options.stop_grace_max_ms
   for (const { executors, terminating } of [...state.frameworks.values()]) {
     for (const executor of [...executors.values()]) {
       if (!terminating) shutDownExecutor(state, executor, cx, mostMs)
@@ -61,11 +78,12 @@ export function endStop(state: AgentState, cx: Context): void {
       () => closeStore(state),
       () => cx.raise({ type: 'GONE' }),
     )
-  } else if (state.stop === 'ENDING') {
-    if (isAnyAlive(state)) return
+  } else if (state.stop === 'ENDING' || state.stop === 'REPORTING') {
+    if (isAnyAlive(state) || executorsOf(state).some(isLive)) return
+    if (state.stop === 'ENDING') giveUpLater(cx)
+    state.stop = 'REPORTING'
     if (state.frameworks.size === 0) close(state, cx)
-    else if (!executorsOf(state).some(isLive))
-      cx.after('farewell', lastAcknowledgementMs, () => close(state, cx))
+    else cx.after('farewell', lastAcknowledgementMs, () => close(state, cx))
   }
 }
 

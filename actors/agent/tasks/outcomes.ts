@@ -67,17 +67,18 @@ export function whilePreempted(
   }
 }
 
-/** The status of a task that ends while the agent drains contains that fact. */
-export function whileDraining<Status extends Pick<TaskStatus, 'state'>>(
-  { drain }: AgentState,
+/** The status of a task that ends while the agent drains or stops says so, because it has not failed. */
+export function whileDraining<Status extends Pick<TaskStatus, 'state' | 'reason'>>(
+  { drain, stop }: AgentState,
   info: FrameworkInfo | undefined,
   status: Status,
 ): Status {
-  if (drain === undefined) return status
+  // A task that was killed before its start keeps that reason.
+  if (drain === undefined && (stop === undefined || status.reason !== undefined)) return status
   if (status.state !== 'TASK_KILLING' && status.state !== 'TASK_KILLED') return status
   const gone =
     status.state === 'TASK_KILLED' &&
-    drain.config.mark_gone === true &&
+    drain?.config.mark_gone === true &&
     info !== undefined &&
     hasCapability(info, 'PARTITION_AWARE')
   const reason = 'REASON_AGENT_DRAINING'

@@ -56,6 +56,8 @@ export function createOptions(
     ...options,
     ...network.value,
     ...limitOptions(list, limits, docker.parameters),
+    // As the launcher sets it for other tasks.
+    '--oom-score-adj=1000',
     ...(hostname === undefined ? [] : [`--hostname=${hostname}`]),
     ...(docker.privileged ? ['--privileged'] : []),
     ...(docker.volume_driver === undefined ? [] : [`--volume-driver=${docker.volume_driver}`]),

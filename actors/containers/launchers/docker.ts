@@ -90,8 +90,6 @@ export async function dockerLaunch(
   const { gid: _, groups: __, ...rest } = plain
   return {
     ...rest,
-    // The container writes to docker's pipes. Ours are needed only for rotation.
-    pipesOutput: Boolean(rest.outputBytesMax),
     // Docker removes the container's control groups before anybody learns of its end.
     measure: { durationOnly: true },
     command: '/usr/bin/perl',
@@ -139,6 +137,8 @@ function variableOptions(variables: Readonly<Record<string, string>>): string[] 
 
 /** The used fields of docker's description of a container. */
 export interface DockerState {
+  readonly Id: string
+  readonly Config: { readonly StopSignal?: string }
   readonly State: { readonly OOMKilled: boolean; readonly Pid: number }
   readonly NetworkSettings: {
     readonly Networks: Readonly<Record<string, { readonly IPAddress: string }>>

@@ -3,7 +3,7 @@ import type { ServerList } from '../../../protocol/servers.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Daemon } from '../../../src/host/daemon/context.ts'
 import type { NodeCommand, NodeLaunch } from '../../../src/host/files/programs.ts'
-import { nodeCommand, nodeStopMs } from '../../../src/host/files/programs.ts'
+import { agentStopMs, nodeCommand, nodeStopMs } from '../../../src/host/files/programs.ts'
 import type { Waiting } from '../../../src/host/files/waiting.ts'
 import { waitingFor } from '../../../src/host/files/waiting.ts'
 import type { ChildOptions } from '../../../src/host/processes/child.ts'
@@ -74,7 +74,7 @@ export class NodeProcess {
       ...(mustWait && { mustWait }),
       liveness,
       isPersistent: true,
-      stopMs: nodeStopMs,
+      stopMs: node.module === 'agent' ? agentStopMs : nodeStopMs,
       onChange: (line) => log.write('warn', line),
     }
     this.#child = new SupervisedChild(options, host.ports)

@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { constants } from 'node:os'
+import { setTimeout as pause } from 'node:timers/promises'
 import { attempt } from '../../base/attempt.ts'
 import type { ProcessHandle, SpawnOptions } from '../../runtime/ports.ts'
 import { formatIdentity, suffixes } from '../../runtime/process-record.ts'
@@ -23,6 +24,7 @@ import { decodeLaunch, type Launch, readFrames } from './launch-frame.ts'
 import { chownOutputs } from './namespaces.ts'
 import { copyOutput, makePipes, removePipes } from './output-pipes.ts'
 import { hasProc } from './process-table.ts'
+import { hasRemains, remainsPollMs } from './remains.ts'
 import { shellStatus, start } from './start-process.ts'
 import { usageText } from './usage-counters.ts'
 import { asUser } from './user-command.ts'
@@ -36,11 +38,19 @@ const full = new Set<string>()
 let owned = true
 let running = 0
 
-// Commands must not inherit the agent's protection from the out-of-memory killer, which only Linux has.
-attempt(() => {
-  const score = '/proc/self/oom_score_adj'
-  if (Number(readFileSync(score, 'utf8')) < 0) writeFileSync(score, '0')
-})
+/**
+ * Starts a command that the kernel kills before any node when memory runs out. The command inherits
+ * the score, because it may fork before anybody else could set it.
+ */
+function startExpendable(command: SpawnOptions): Promise<ProcessHandle> {
+  const path = '/proc/self/oom_score_adj'
+  const own = attempt(() => readFileSync(path, 'utf8'))
+  if (own === undefined) return start(command)
+  attempt(() => writeFileSync(path, '1000'))
+  const started = start(command)
+  attempt(() => writeFileSync(path, own))
+  return started
+}
 
 function answer(...words: readonly (string | number)[]): void {
   process.stdout.write(`${words.join(' ')}\n`)
@@ -103,7 +113,9 @@ async function begin(
       command = { ...command, ...makePipes(options, options.outputBytesMax) }
       stopCopying = copyOutput(options)
     }
-    handle = await start(command).catch((error: Error) => start(complaint(command, error)))
+    handle = await startExpendable(command).catch((error: Error) =>
+      start(complaint(command, error)),
+    )
   } catch (error) {
     endOutput()
     // Gives the claim back.
@@ -112,7 +124,11 @@ async function begin(
   }
   writeFileSync(shim, formatIdentity(handle, group))
   linkSync(shim, `${record}${suffixes.pid}`)
-  return { ...handle, exited: handle.exited.finally(endOutput) }
+  return { ...handle, exited: handle.exited.finally(() => awaitRemains(record)).finally(endOutput) }
+}
+
+async function awaitRemains(record: string): Promise<void> {
+  while (hasRemains(record)) await pause(remainsPollMs)
 }
 
 /**

@@ -93,13 +93,19 @@ sub stamp {
 
 sub close_unpiped { POSIX::close($$_[0]) for grep { @$_ == 1 } @_ }
 
+# As `cutMode` in src/runtime/output-rotation.ts describes it.
+sub mark_cut {
+  my $path = "/proc/self/fd/$_[0]";
+  chmod +(stat $path)[2] & 0777 | 01000, $path;
+}
+
 # What cannot be written is dropped, or the command would wait for ever.
 sub append {
   my ($file, $data) = @_;
   while (length $data) {
     my $written = POSIX::write($file, $data, length $data);
     if (defined $written) { substr $data, 0, $written, '' }
-    elsif ($! != EINTR) { last }
+    elsif ($! != EINTR) { return mark_cut($file) }
   }
 }
 
@@ -113,7 +119,7 @@ sub copy {
   if ($size > $room) {
     # The lines that still fit.
     append($files{$pipe}, substr $data, 0, rindex($data, "\n", $room - 1) + 1, '') if $room > 0;
-    rotate($pipe) or truncate "/proc/self/fd/$files{$pipe}", 0;
+    if (!rotate($pipe)) { mark_cut($files{$pipe}); truncate "/proc/self/fd/$files{$pipe}", 0 }
   }
   append($files{$pipe}, $data);
   return $size;
@@ -130,6 +136,8 @@ sub rotate {
   sysopen my $directory, $folder, O_RDONLY | O_DIRECTORY or return;
   my $at = '/proc/self/fd/' . fileno $directory;
   return if "$device $inode" ne join ' ', (lstat "$at/$name")[0, 1];
+  # The agent cuts the output when its disk is full.
+  $start = highest($start, noted_end("$at/.$name.rotated"));
   my $end = $start + $size;
   note("$at/.$name.rotated", "$start $end pending\n");
   rename "$at/$name", "$at/$name.1" or return;
@@ -144,6 +152,12 @@ sub rotate {
   rename "$at/.$name.times", "$at/.$name.1.times";
   stamp($pipe) if open_stamps($pipe, "$at/.$name.times");
   return 1;
+}
+
+sub noted_end {
+  sysopen my $file, $_[0], O_RDONLY | O_NOFOLLOW | O_NONBLOCK or return;
+  sysread $file, my $text, 64 or return;
+  return $text =~ /^\d{1,15} (\d{1,15})\b/ ? $1 : ();
 }
 
 sub note {
@@ -317,9 +331,6 @@ sub refuse {
 sub clone_arguments { return pack 'Q11', $_[0], 0, 0, 0, POSIX::SIGCHLD(), 0, 0, 0, 0, 0, $_[1] }
 my $cloneHere = $clones && clone_arguments(0, 0);
 
-# The agent may be protected from the kernel's out-of-memory killer. Its commands must not inherit that.
-my $isProtected = stat_of('/proc/self/oom_score_adj') =~ /^-/;
-
 # True if the command has a process.
 sub begin {
   my ($command) = @_;
@@ -351,7 +362,8 @@ sub become {
   my ($command, $claim, $isInFirst) = @_;
   my ($out, $err) = @{ $$command{outputs} };
   POSIX::setsid();
-  set('/proc/self/oom_score_adj', 0) if $isProtected;
+  # When memory runs out, the kernel must kill commands before a broker, a master or the agent.
+  set('/proc/self/oom_score_adj', 1000);
   POSIX::dup2($$err[0], 2);
   for (@{ $$command{entries} }) {
     if ($isInFirst) { $isInFirst = 0; next }
@@ -399,6 +411,45 @@ sub switch {
   $is or print STDERR "cannot become user $uid: $!\n" and POSIX::_exit(126);
 }
 
+# The ends of commands that were told to stop, by pid. Each waits for what its command has started (remains.ts).
+my %stopping;
+my $nextRemainsMs = 0;
+
+sub reaped {
+  my ($pid) = @_;
+  my $command = $running{$pid} // return;
+  return ended(@_) if !lstat "$$command[1].stopping";
+  $stopping{$pid} = [@_];
+  $nextRemainsMs = 0 if defined $$command[2];
+}
+
+sub end_stopped {
+  return if now_ms() < $nextRemainsMs;
+  my $loose;
+  for my $pid (keys %stopping) {
+    my (undef, $record, $group) = @{ $running{$pid} };
+    next if lstat "$record.stopping"
+      and defined $group ? members($group) : grep { $_ } @{ $loose //= loose_remains() }{ $pid, $record };
+    ended(@{ delete $stopping{$pid} });
+  }
+  $nextRemainsMs = now_ms() + 20;
+}
+
+# Without control groups: the sessions that still have a process, and the paths in the variables of all processes.
+sub loose_remains {
+  my %found;
+  opendir my $all, '/proc' or return {};
+  for my $pid (grep { /^\d+$/ } readdir $all) {
+    my ($state, $session) = (fields_of($pid))[0, 3];
+    next if !defined $session || $state =~ /[ZX]/;
+    $found{$session} = 1;
+    open my $file, '<', "/proc/$pid/environ" or next;
+    local $/;
+    $found{$_} = 1 for (<$file> // '') =~ m{=(/[^\0]*)}g;
+  }
+  return \%found;
+}
+
 sub ended {
   my ($pid, $status, @waitedFor) = @_;
   my ($id, $record, $group, $isPiped, $meter, @outputs) = @{ delete $running{$pid} // return };
@@ -424,7 +475,7 @@ while ($owned || %running || @full) {
   }
   # After small pieces of output more may gather, so that each line does not cost a round.
   my $ready = $isTrickle ? '' : $pipes;
-  my $wait = $isTrickle ? 0.002 : @full ? 0.02 : %running ? 0.25 : undef;
+  my $wait = $isTrickle ? 0.002 : @full || %stopping ? 0.02 : %running ? 0.25 : undef;
   $isTrickle = 0;
   vec(my $writable = '', 1, 1) = length $output ? 1 : 0;
   vec($ready, fileno $woken, 1) = 1;
@@ -455,7 +506,8 @@ while ($owned || %running || @full) {
       begin_all(splice @requests, 0, $batchMax) while @requests;
     }
   }
-  while (my @end = reap()) { ended(@end) }
+  while (my @end = reap()) { reaped(@end) }
+  end_stopped() if %stopping;
   take_samples();
   @full = grep { !clear($_) } @full if @full;
 }

@@ -2,6 +2,7 @@
 import {
   closeSync,
   constants,
+  fchmodSync,
   fchownSync,
   fstatSync,
   ftruncateSync,
@@ -13,8 +14,9 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname } from 'node:path'
-import { attempt } from '../../base/attempt.ts'
+import { attempt, succeeds } from '../../base/attempt.ts'
 import {
+  cutMode,
   formatRotation,
   noteBytesMax,
   notePathOf,
@@ -57,14 +59,25 @@ export class OutputFile {
     const room = this.#bytesMax === 0 ? data.length : this.#bytesMax - fstatSync(this.#file).size
     const fits = data.length <= room
     const cut = fits ? data.length : data.subarray(0, Math.max(0, room)).lastIndexOf(10) + 1
-    attempt(() => writeFileSync(this.#file, data.subarray(0, cut)))
+    this.#append(data.subarray(0, cut))
     if (fits) return
-    if (attempt(() => this.#rotate()) === undefined) attempt(() => ftruncateSync(this.#file))
-    attempt(() => writeFileSync(this.#file, data.subarray(cut)))
+    if (attempt(() => this.#rotate()) === undefined) {
+      this.#markCut()
+      attempt(() => ftruncateSync(this.#file))
+    }
+    this.#append(data.subarray(cut))
   }
 
   close(): void {
     closeSync(this.#file)
+  }
+
+  #append(data: Buffer): void {
+    if (!succeeds(() => writeFileSync(this.#file, data))) this.#markCut()
+  }
+
+  #markCut(): void {
+    attempt(() => fchmodSync(this.#file, (fstatSync(this.#file).mode & 0o777) | cutMode))
   }
 
   #rotate(): true {
@@ -92,7 +105,7 @@ export class OutputFile {
   }
 }
 
-function readNote(output: string): Rotation {
+export function readNote(output: string): Rotation {
   const text = Buffer.alloc(noteBytesMax)
   const file = attempt(() => openSync(notePathOf(output), O_RDONLY | O_NOFOLLOW | O_NONBLOCK))
   const length = file === undefined ? 0 : (attempt(() => readSync(file, text)) ?? 0)
@@ -101,7 +114,7 @@ function readNote(output: string): Rotation {
 }
 
 /** A full disk must not prevent the rotation, which makes room. */
-function writeNote(output: string, rotation: Rotation): void {
+export function writeNote(output: string, rotation: Rotation): void {
   const path = notePathOf(output)
   attempt(() => {
     rmSync(`${path}.new`, { force: true })

@@ -38,7 +38,7 @@ export function isRunning<Facts extends ProcessFacts>(facts: Facts | undefined):
 }
 
 /** The running processes. Examines every process of the machine, which takes some ms. */
-function running(): Map<number, ProcessFacts> {
+export function running(): Map<number, ProcessFacts> {
   const pids = hasProc ? readProcPids() : [...byPs().keys()]
   const found = pids.map((pid) => [pid, readProcess(pid)] as const)
   return new Map(

@@ -7,6 +7,7 @@
  * heartbeats.
  */
 import { accessSync, constants } from 'node:fs'
+import { symlink, unlink } from 'node:fs/promises'
 import { succeeds } from '../../base/attempt.ts'
 import { installedFile } from '../../installed.ts'
 import {
@@ -15,6 +16,7 @@ import {
   type Processes,
   type RecordedOutput,
 } from '../../runtime/ports.ts'
+import { suffixes } from '../../runtime/process-record.ts'
 import { clearGroup, groupFolders } from './cgroups.ts'
 import { Launcher } from './launcher.ts'
 import { copyOutput, removePipes } from './output-pipes.ts'
@@ -22,6 +24,7 @@ import { launcherCommand, systemPerl } from './perl-isolation.ts'
 import { readProcName } from './proc-stat.ts'
 import { hasProc, isRunning, readProcess, requirePid, someRunningInGroup } from './process-table.ts'
 import { Reaper } from './reaper.ts'
+import { endChildren, hasRemains, signalOrphans } from './remains.ts'
 import { type Exit, start } from './start-process.ts'
 
 /** Maximum number of pending starts; another one is refused with SPAWN_FAILED. */
@@ -73,6 +76,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
   const waiting: Array<() => void> = []
   const adopted = new Set<Adopted>()
   let pollTimer: unknown
+  const closed = new AbortController()
   const remains = new Reaper(clock)
   /** What stops the copying of output that a killed launcher has left, by record. */
   const copying = new Map<string, () => void>()
@@ -100,6 +104,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
         keepOutput(process, stat.parent)
         continue
       }
+      if (process.output !== undefined && hasRemains(process.output.record)) continue
       adopted.delete(process)
       if (process.output !== undefined) stopCopying(process.output.record)
       process.ended()
@@ -122,6 +127,7 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
   }
 
   function endRemains(record: string): void {
+    unlink(record + suffixes.stopping).catch(() => undefined)
     remains.end(record)
     removePipes(record)
   }
@@ -154,7 +160,8 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
     },
     async adopt(pid, startTime, output) {
       const stat = readProcess(pid)
-      if (!isRunning(stat) || stat.startTime !== startTime) return undefined
+      const isGone = !isRunning(stat) || stat.startTime !== startTime
+      if (isGone && !(output !== undefined && hasRemains(output.record))) return undefined
       return { pid, startTime, exited: awaitEnd(pid, startTime, output) }
     },
     kill(pid, signal, group) {
@@ -169,9 +176,16 @@ export function systemProcesses(options: SystemProcessesOptions): SystemProcesse
       // Signal 0 reaches zombies too.
       return someRunningInGroup(pgid)
     },
+    async keepRemains(record, signal) {
+      // The stop must go on if the disk takes nothing, or if this is its second signal.
+      await symlink('stopping', record + suffixes.stopping).catch(() => undefined)
+      void signalOrphans(record, signal, clock, closed.signal)
+    },
+    endChildren: (pid, signal) => endChildren(pid, signal, clock, closed.signal),
     endRemains,
     clearGroup,
     close() {
+      closed.abort()
       launcher.close()
       remains.close()
       adopted.clear()

@@ -25,8 +25,10 @@ export interface NodeCommand extends NodeArguments {
 /** For a node that is not simply started with its command. */
 export type NodeLaunch = (node: () => NodeCommand) => Pick<ChildOptions, 'command' | 'adopt'>
 
-/** How long an agent or a proxy may take to stop. */
+/** How long a proxy may take to stop. */
 export const nodeStopMs = 60_000
+/** More than the highest `--stop-grace-max-ms`, for which an agent may wait for its tasks. */
+export const agentStopMs = 26 * 60_000
 
 export function nodeCommand(host: Host, node: NodeCommand): string[] {
   const { module, name, natsUrl, credentials, flags, defaults = {}, user } = node

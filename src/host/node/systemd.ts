@@ -9,9 +9,11 @@ export interface ServiceManager {
   /** The node works. From now on, systemd restarts it if it hangs for longer than the unit's `WatchdogSec`. */
   ready(status: string): void
   status(status: string): void
-  /** Resolves when systemd knows. */
+  /** Resolves when systemd knows. From now on, systemd waits while this process lives, as its tasks may take long. */
   stopping(): Promise<void>
 }
+
+const stoppingPulseMs = 20_000
 
 const silent: ServiceManager = { ready() {}, status() {}, async stopping() {} }
 
@@ -42,6 +44,8 @@ export function serviceManager(
     status: (status) => void tell(`STATUS=${status}`),
     stopping() {
       clearInterval(pulse)
+      const extension = `EXTEND_TIMEOUT_USEC=${3 * stoppingPulseMs * 1000}`
+      pulse = setInterval(() => tell(extension), stoppingPulseMs).unref()
       return tell('STOPPING=1', 'STATUS=stopping')
     },
   }

@@ -107,7 +107,7 @@ export const taskSettings = {
   kill_grace: option.text(
     'time between the stop signal and SIGKILL when a task is killed',
     'TIME',
-    { default: '3s' },
+    { default: '10s' },
   ),
 }
 

@@ -18,7 +18,6 @@ import type { Processes, SpawnOptions } from '../../../src/runtime/ports.ts'
 import { parseExit, parseGroup } from '../../../src/runtime/process-record.ts'
 import { text } from '../../support/contracts/disk.ts'
 import { command, processesContract, processRefusal } from '../../support/contracts/processes.ts'
-import { rootProblem } from '../../support/needs.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 import { until } from '../../support/wait.ts'
@@ -511,23 +510,13 @@ test('arguments that no process can take are refused', async () => {
   assert.is(await processRefusal(call), 'SPAWN_FAILED')
 })
 
-const withMounts = test.skipIf(rootProblem())
-
-withMounts('a command inherits no protection from the out-of-memory killer', async () => {
-  const [perl, score, record] = [join(root, 'perl'), join(root, 'score'), join(root, 'oom')]
-  // Root in a container may not lower its score, so a file stands in for that of the launcher.
-  writeFileSync(score, '-1000\n')
-  const own = '/proc/$$/oom_score_adj'
-  const script = `echo 1000 > ${own}; mount --bind ${score} ${own}; exec /usr/bin/perl "$@"`
-  writeFileSync(perl, `#!/bin/sh\nexec unshare -m sh -c '${script}' sh "$@"`, { mode: 0o755 })
-  const shielded = systemProcesses({ ...settings, perl })
-  try {
-    const grep = { command: '/bin/grep', args: ['-qx', '0', '/proc/self/oom_score_adj'] }
-    const { exited } = await shielded.spawn({ ...grep, env: {}, cwd: root, detached: true, record })
-    assert.is((await exited).code, 0)
-  } finally {
-    shielded.close()
-  }
-})
+for (const [kind, subject] of Object.entries(kinds))
+  test(`the kernel kills a command before its starter when memory runs out, ${kind}`, async () => {
+    const record = join(temporaryDirectory('processes'), 'run')
+    const stdoutPath = `${record}.out`
+    const script = 'cat /proc/self/oom_score_adj /proc/$PPID/oom_score_adj'
+    await (await subject.spawn(shell(script, { record, stdoutPath }))).exited
+    assert.is(readFileSync(stdoutPath, 'utf8'), `1000\n${readFileSync('/proc/self/oom_score_adj')}`)
+  })
 
 test.run()

@@ -219,8 +219,7 @@ function stop({ pid }: LaunchedContainer, cx: Context, max_grace_ms = 0): void {
 
 /** Ends them together with the agent's tasks. */
 export function endAllLaunched({ launched, options }: AgentState, cx: Context) {
-  for (const each of launched.containers.values())
-    stop(each, cx, options.executor_shutdown_grace_ms)
+  for (const each of launched.containers.values()) stop(each, cx, options.stop_grace_max_ms)
 }
 
 export const isAlive = ({ pid }: LaunchedContainer) => pid !== undefined
