@@ -77,6 +77,8 @@ export interface Executor {
   launches: number
   /** It must return its revocable resources. */
   preempted: boolean
+  /** Why the agent ends it, if it fills the disk. */
+  eviction?: string
   /** When the master has it killed with SIGKILL, on the monotonic clock. */
   forceMs?: number
   /** Tasks that are not completed, in the order of their arrival. */
@@ -150,7 +152,7 @@ export interface AgentState extends AgentArgs {
   readonly completedFrameworks: FairMap<string, FrameworkInfo>
   /** Sandboxes to remove. */
   readonly garbage: GarbageQueue
-  /** In a cluster with teams, those that have been measured, by their owner. */
+  /** Those that have been measured, by their owner. */
   readonly garbageByOwner: Map<string, GarbageQueue>
   /** Sandboxes that are being removed. */
   readonly removing: Set<string>

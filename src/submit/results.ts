@@ -13,7 +13,7 @@ import { forEachAtOnce } from '../cluster/at-once.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { followCall } from '../cluster/sandbox.ts'
 import { fetchedBy, fetchedRecord, type IsFetched } from '../containers/fetcher/record.ts'
-import { notePathOf, previousPathOf, stampsPathOf } from '../runtime/output-rotation.ts'
+import { cutMode, notePathOf, previousPathOf, stampsPathOf } from '../runtime/output-rotation.ts'
 import { readParts } from '../sandbox/sandbox-file.ts'
 import { groupSandboxOf, type Sandbox } from '../sandbox/task-files.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -32,9 +32,16 @@ const omissions = {
   special: 'pipes, sockets and devices are left out',
   empty: 'empty folders are left out',
   name: 'warning: files and folders whose names are not UTF-8 are left out; let the task pack them',
-  rotated: 'warning: the beginning of long output was dropped; raise --output-max to keep it',
+  rotated: 'warning: the beginning of long output was dropped',
 }
 type Omission = keyof typeof omissions
+
+/** The omissions that make results incomplete. */
+const losses: Partial<Record<Omission, string>> = {
+  name: 'some names are not UTF-8',
+  rotated: 'its output was rotated; raise --output-max or output_max to keep all of it',
+}
+const fullDisk = 'the disk of its host was full, so some of its output or files are lost'
 
 /** What one fetch has done, by local paths. */
 interface Outcome {
@@ -128,19 +135,20 @@ async function copyTask(
   const { omitted } = outcome
   const sandbox = await findSandbox(client, task)
   const group = groupSandboxOf(sandbox, task)
-  let lacksFiles = false
+  const problems = new Set<string>()
   const omit = (why: Omission, path: string) => {
     // The task has only a link or a mount point. The files come from the group's sandbox.
     if (group !== undefined && path === SHARED) return
     if (!omitted.has(why)) omitted.set(why, [])
     omitted.get(why)?.push(join(to, path))
-    lacksFiles ||= why === 'name'
+    if (losses[why] !== undefined) problems.add(losses[why])
   }
-  const copy = { client, to, omit, outcome, isFetched: () => false }
+  const copy = { client, to, omit, problems, outcome, isFetched: () => false }
   await copyTree({ ...copy, sandbox }, '.', 0o777)
   if (group !== undefined) await copyTree({ ...copy, sandbox: group }, '.', 0o777, SHARED)
   if (task.state === 'running') throw new Error('it has not ended, and may still write')
-  if (lacksFiles) throw new Error('some names are not UTF-8')
+  if (problems.size > 0)
+    throw new Error(problems.has(fullDisk) ? fullDisk : [...problems].join('; '))
 }
 
 interface Copy {
@@ -148,6 +156,7 @@ interface Copy {
   readonly sandbox: Sandbox
   readonly to: string
   readonly omit: (why: Omission, path: string) => void
+  readonly problems: Set<string>
   readonly outcome: Outcome
   isFetched: IsFetched
 }
@@ -185,6 +194,7 @@ async function copyTree(
     const name = posix.basename(given)
     const own = posix.join(directory, name)
     if (['', '.', '..'].includes(name) || own === fetchedRecord) continue
+    if (/^std(out|err)(\.1)?$/.test(own) && mode & cutMode) copy.problems.add(fullDisk)
     if (ofRotation.includes(own) || (only !== undefined && name !== only)) continue
     if (copy.isFetched(own, { size, mtimeMs: msOf(mtime), ctimeMs: msOf(ctime) })) continue
     const kind = mode & constants.S_IFMT

@@ -49,18 +49,42 @@ test('sandboxes of ended executors are kept for a while, then removed with their
   await lab.world.stop()
 })
 
-test('the fuller the disk, the sooner sandboxes are removed', async () => {
+test('a sandbox whose removal would gain nothing stays for its whole time', async () => {
   const lab = await start()
   const { disk } = lab.world.ports('a')
-  await runShort(lab, 't1')
-  await pass(lab, 2 * roundMs)
-  assert.ok(await lab.exists(`${SANDBOXES}/t1`))
-  disk.setCapacity(1_000_000)
-  await lab.world.run(disk.writeFile('/full', new Uint8Array(950_000)))
-  await pass(lab, 2 * roundMs)
+  await runShort(lab, 'small', 'large')
+  await put(lab, 'large', 'result', new Uint8Array(200_000))
+  disk.setCapacity(10_000_000)
+  await lab.world.run(disk.writeFile('/full', new Uint8Array(9_200_000)))
+  await pass(lab, keptMs - roundMs)
+  assert.not(await lab.exists(`${SANDBOXES}/large`))
+  assert.ok(await lab.exists(`${SANDBOXES}/small`))
+  await pass(lab, 3 * roundMs)
   assert.not(await lab.exists(FRAMEWORK))
   await lab.world.stop()
 })
+
+for (const restarts of [false, true])
+  test(`large sandboxes go first, and those of jobs last${restarts ? ', also after a restart' : ''}`, async () => {
+    const lab = await start()
+    const { disk } = lab.world.ports('a')
+    const environment = { variables: [{ name: 'MESETA_JOB', value: 'fit' }] }
+    await lab.run([commandTask('job', '', { command: { value: 'true', environment } })])
+    await runShort(lab, 'medium', 'large')
+    const sizes = { job: 3_000_000, medium: 500_000, large: 2_000_000 }
+    for (const [id, size] of Object.entries(sizes))
+      await put(lab, id, 'result', new Uint8Array(size))
+    if (restarts) await lab.restart()
+    disk.setCapacity(10_000_000)
+    const leftBeside = async (bytes: number) => {
+      await lab.world.run(disk.writeFile('/other', new Uint8Array(bytes)))
+      await pass(lab, 2 * roundMs)
+      return lab.world.run(disk.list(SANDBOXES))
+    }
+    assert.equal(await leftBeside(3_700_000), ['job', 'medium'])
+    assert.equal(await leftBeside(5_700_000), ['job'])
+    await lab.world.stop()
+  })
 
 test('sandboxes stay on a file system that reports no size', async () => {
   const lab = await start()
@@ -80,7 +104,7 @@ async function put(lab: AgentLab, task: string, name: string, data: Uint8Array):
   return fetchedEntry(name, size, mtimeMs)
 }
 
-test('a disk that fills up loses the oldest sandboxes, and only until there is room', async () => {
+test('a disk that fills up loses the oldest of similar sandboxes, and only until there is room', async () => {
   const lab = await start()
   for (const id of ['t1', 't2', 't3']) {
     await runShort(lab, id)

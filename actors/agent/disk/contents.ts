@@ -5,11 +5,7 @@ import { isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'
 import { queuesOf } from './due.ts'
 import { runOf } from './paths.ts'
-
-/** For each kind. The tasks need the disk too. */
-const FILES_MAX = 200_000
-/** The least that a file takes on a disk. */
-const BLOCK_BYTES = 4096
+import { bytesIn } from './sandbox-files.ts'
 
 export type Trees = Readonly<Record<keyof DiskContents, readonly string[]>>
 
@@ -30,18 +26,4 @@ export async function measure(disk: Disk, trees: Trees): Promise<DiskContents> {
   const sizes: Array<readonly [string, number]> = []
   for (const [kind, roots] of Object.entries(trees)) sizes.push([kind, await bytesIn(disk, roots)])
   return Object.fromEntries(sizes) as DiskContents
-}
-
-async function bytesIn(disk: Disk, roots: readonly string[]): Promise<number> {
-  const paths = roots.slice(-FILES_MAX)
-  let bytes = 0
-  for (const path of paths) {
-    const stat = await disk.stat(path).catch(() => undefined)
-    if (stat === undefined) continue
-    const isDirectory = stat.kind === 'directory'
-    bytes += Math.max(BLOCK_BYTES, stat.size) / (isDirectory ? 1 : Math.max(1, stat.links))
-    const names = isDirectory ? await disk.list(path).catch(() => []) : []
-    for (const name of names.slice(0, FILES_MAX - paths.length)) paths.push(`${path}/${name}`)
-  }
-  return Math.round(bytes)
 }

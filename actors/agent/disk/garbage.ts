@@ -4,8 +4,8 @@
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 
-/** A directory, the monotonic time since which it is unused, and its size if that is known. */
-export type Garbage = readonly [path: string, sinceMs: number, bytes?: number]
+/** A directory, the monotonic time since which it is unused, and what is known once it is measured. */
+export type Garbage = readonly [path: string, sinceMs: number, bytes?: number, isJob?: boolean]
 
 const blockSize = 256
 
@@ -49,6 +49,22 @@ export class GarbageQueue {
     this.#size -= taken.length
     for (const [, , bytes = 0] of taken) this.#bytes -= bytes
     return taken
+  }
+
+  delete(paths: ReadonlySet<string>): void {
+    const without = (all: readonly Garbage[]) => {
+      for (const [, , bytes = 0] of all.filter(([path]) => paths.has(path))) {
+        this.#size--
+        this.#bytes -= bytes
+      }
+      return all.filter(([path]) => !paths.has(path))
+    }
+    for (const block of this.#blocks.splice(0)) {
+      const all = unpack(block)
+      const rest = without(all)
+      if (rest.length > 0) this.#blocks.push(rest.length === all.length ? block : pack(rest))
+    }
+    this.#newest.push(...without(this.#newest.splice(0)))
   }
 
   *[Symbol.iterator](): Iterator<Garbage> {

@@ -1,10 +1,11 @@
 /**
  * Removes the sandboxes of ended executors after `gc_delay`, or earlier if the disk fills up: first
- * unused images, then their downloads, then the oldest sandboxes until there is room. Also removes the directories of
+ * unused images, then their downloads, then the largest sandboxes until there is room. Then it turns to running tasks (eviction.ts). Also removes the directories of
  * executors and frameworks when nothing in them is used or kept any more. Never touches directories
  * of live or pending executors.
  */
 import { basename, dirname } from 'node:path'
+import { type DiskSpace, isNearlyFull } from '../../../protocol/disk-space.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import { evictableBytes, makeRoom, steps } from '../../../src/containers/images/index.ts'
 import { type Context, type Disk, recordSuffixes } from '../../../src/runtime/index.ts'
@@ -12,8 +13,13 @@ import { closedMode, unlistedMode } from '../../containers/index.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, agentId, type Executor } from '../state.ts'
 import { removeDownloads } from './downloads.ts'
-import { type Due, dueOf, maxAgeMs, queuesOf, sortByOwner } from './due.ts'
+import { type Due, dueOf, maxAgeMs, queuesOf, sortByOwner, usageOf } from './due.ts'
+import { relieveDisk, spaceOf } from './eviction.ts'
 import { agentPath, executorPath, frameworkPath, runOf } from './paths.ts'
+
+/** The fastest writing that the watch of the disk keeps up with, bytes per ms. */
+const writeRate = 1e6
+const lookMinMs = 500
 
 /** An executor has ended, and all of its statuses are acknowledged. */
 export function discard(state: AgentState, executor: Executor, cx: Context): void {
@@ -26,7 +32,7 @@ export function discard(state: AgentState, executor: Executor, cx: Context): voi
 
 /** Starts to watch the disk, and finds directories from before the agent restarted. */
 export function watchDisk(state: AgentState, cx: Context): void {
-  awaitRound(state, cx)
+  awaitRound(state, cx, undefined)
   const own = state.info.id?.value
   cx.job(
     () => leftovers(cx.ports.disk, state.options.work_dir, own),
@@ -45,9 +51,41 @@ export function watchDisk(state: AgentState, cx: Context): void {
   )
 }
 
-function awaitRound(state: AgentState, cx: Context): void {
-  cx.after('disk', state.options.disk_watch_interval_ms, () =>
-    sortByOwner(state, cx, () => prune(state, cx)),
+/**
+ * A round begins at each interval, and as soon as space runs short or a shortage gets worse.
+ * @param shortage the free bytes, if the last round has left too few
+ */
+function awaitRound(state: AgentState, cx: Context, shortage: number | undefined): void {
+  const dueMs = cx.monotonic() + state.options.disk_watch_interval_ms
+  const look = () =>
+    withSpace(state, cx, (space) => {
+      const isShort = isNearlyFull(space)
+      if (!isShort) shortage = undefined
+      const isWorse = isShort && (shortage === undefined || space.free < 0.75 * shortage)
+      const leftMs = dueMs - cx.monotonic()
+      if (isWorse || leftMs <= 0) return round(state, space, cx)
+      const fullMs = space.total === 0 ? leftMs : Math.max(lookMinMs, space.free / writeRate)
+      cx.after('disk', Math.ceil(Math.min(leftMs, fullMs)), look)
+    })
+  cx.after('disk', Math.min(lookMinMs, state.options.disk_watch_interval_ms), look)
+}
+
+function round(state: AgentState, space: DiskSpace, cx: Context): void {
+  const rest = (left: DiskSpace) =>
+    awaitRound(state, cx, isNearlyFull(left) ? left.free : undefined)
+  const relieve = (left: DiskSpace) => {
+    if (isNearlyFull(left)) relieveDisk(state, cx, () => withSpace(state, cx, rest))
+    else rest(left)
+  }
+  sortByOwner(state, space, cx, () => prune(state, cx, () => withSpace(state, cx, relieve)))
+}
+
+/** A disk that does not answer counts as one without a size. */
+function withSpace({ options }: AgentState, cx: Context, use: (space: DiskSpace) => void): void {
+  const path = options.work_dir
+  cx.job(
+    () => spaceOf(cx.ports.disk, path),
+    (space) => use(space.ok ? space.value : { path, total: 0, free: 0 }),
   )
 }
 
@@ -96,19 +134,17 @@ async function leftovers(
  * A step of a round. Each step frees space, which may let the other sandboxes stay.
  * @param most how many sandboxes it may remove; 0: only their downloads
  */
-function prune(state: AgentState, cx: Context, most = 0): void {
+function prune(state: AgentState, cx: Context, rest: () => void, most = 0): void {
   const { options } = state
   const { disk } = cx.ports
-  const rest = () => awaitRound(state, cx)
-  const next = () => prune(state, cx, Math.max(1, 2 * most))
+  const next = () => prune(state, cx, rest, Math.max(1, 2 * most))
   cx.job(
     () => spaceWithoutImages(state, disk, cx.ports.clock.now()),
-    (space) => {
-      // A file system that reports no size is not full.
-      const { total, free } = space.ok ? space.value : { total: 0, free: 0 }
-      const usage = total > 0 ? 1 - free / total : 0
+    (outcome) => {
+      const space = outcome.ok ? outcome.value : { total: 0, free: 0 }
+      const usage = usageOf(space)
       state.sandboxAgeMaxMs = maxAgeMs(options, usage)
-      const due = dueOf(state, usage, total, cx.monotonic())
+      const due = dueOf(state, space, cx.monotonic())
       if (due.length === 0) return rest()
       if (most === 0) return cx.job(() => removeAllDownloads(disk, due), next)
       // Otherwise a round would not end while tasks keep ending on a full disk.
@@ -123,14 +159,9 @@ export function pruneSandboxes(
   cx: Context,
   then: (bytes: number) => void,
 ): void {
-  const withFree = (use: (bytes: number) => void) =>
-    cx.job(
-      () => cx.ports.disk.space(state.options.work_dir),
-      (space) => use(space.ok ? space.value.free : 0),
-    )
-  withFree((before) => {
+  withSpace(state, cx, (before) => {
     const all = queuesOf(state).flatMap((queue) => Array.from(queue, ([path]) => ({ path, queue })))
-    const done = () => withFree((after) => then(Math.max(0, after - before)))
+    const done = () => withSpace(state, cx, ({ free }) => then(Math.max(0, free - before.free)))
     remove(state, all, { reason: 'an operator has asked for it' }, cx, done)
   })
 }
@@ -159,12 +190,12 @@ function remove(
 /** Removes unused images before the headroom is reached. Those that stay count as free space. */
 async function spaceWithoutImages({ options, support }: AgentState, disk: Disk, nowMs: number) {
   const { store } = support.images
-  const space = await disk.space(options.work_dir)
+  const space = await spaceOf(disk, options.work_dir)
   if ((await disk.stat(store)) === undefined) return space
   const headroom = space.total * options.gc_disk_headroom
   try {
     await makeRoom(store, [1.5 * headroom, headroom], disk, nowMs)
-    const { total, free } = await disk.space(options.work_dir)
+    const { total, free } = await spaceOf(disk, options.work_dir)
     return { total, free: free + (await evictableBytes(store, steps.former, disk, nowMs)) }
   } catch {
     // The sandboxes can still make room.
@@ -182,8 +213,8 @@ async function removeAllDownloads(disk: Disk, due: readonly Due[]): Promise<void
  * contains nothing else.
  */
 function take(state: AgentState, chosen: readonly Due[]): string[] {
-  for (const queue of queuesOf(state))
-    queue.shift(chosen.filter((each) => each.queue === queue).length)
+  for (const [queue, own] of Map.groupBy(chosen, ({ queue }) => queue))
+    queue.delete(new Set(own.map(({ path }) => path)))
   const due = chosen.map(({ path }) => around(path))
   const unneeded = new Set(due.flat())
   for (const path of inUse(state)) unneeded.delete(path)

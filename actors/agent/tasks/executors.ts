@@ -16,6 +16,7 @@ import {
 } from '../../executor/index.ts'
 import { moveExecutor, moveTask } from '../books.ts'
 import { putExecutor } from '../disk/checkpoints.ts'
+import { markIfJob } from '../disk/jobs.ts'
 import { runOf } from '../disk/paths.ts'
 import { commit } from '../disk/store.ts'
 import type { AgentHandlers } from '../machine.ts'
@@ -91,6 +92,7 @@ export function startExecutor(
   const { options } = state
   const run = runOf(state, executor)
   if (!recovered) meterExecutor(state, executor, cx)
+  markIfJob(executor, run.sandbox, cx)
   // This node's login has far more permissions than programs of frameworks may have.
   executor.natsUrl =
     options.nats_url ||

@@ -39,17 +39,25 @@ export function preemption({ framework }: Executor): Outcome {
   }
 }
 
+/** For tasks of an executor that has filled the disk. */
+export function eviction({ eviction: message }: Executor): Outcome | undefined {
+  if (message === undefined) return undefined
+  return { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LIMITATION_DISK', message }
+}
+
 /** For tasks that end with their executor. */
 export function endedWith(
   executor: Executor,
   { status, cause }: Pick<Payload<typeof ExecutorEnded>, 'status' | 'cause'>,
 ): Outcome {
   if (executor.preempted) return preemption(executor)
-  return {
-    state: forFramework(executor.framework.info, cause?.state ?? 'TASK_FAILED'),
-    reason: cause?.reason ?? 'REASON_EXECUTOR_TERMINATED',
-    message: cause?.message ?? `the executor exited with status ${status}`,
-  }
+  return (
+    eviction(executor) ?? {
+      state: forFramework(executor.framework.info, cause?.state ?? 'TASK_FAILED'),
+      reason: cause?.reason ?? 'REASON_EXECUTOR_TERMINATED',
+      message: cause?.message ?? `the executor exited with status ${status}`,
+    }
+  )
 }
 
 /** The status of a task that the master has preempted says for whom, however its executor ends it. */

@@ -15,7 +15,7 @@ import type { AgentHandlers } from '../machine.ts'
 import { isLive, isUndelivered } from '../phases.ts'
 import { type AgentState, type AgentTask, agentId, type Executor, isCustom } from '../state.ts'
 import { event } from './orders.ts'
-import { preemption, whileDraining, whilePreempted } from './outcomes.ts'
+import { eviction, preemption, whileDraining, whilePreempted } from './outcomes.ts'
 import { countAcknowledgement } from './reused-ids.ts'
 
 export const statuses: AgentHandlers = {
@@ -83,6 +83,7 @@ export function onStatusReported(
   const full: TaskStatus = {
     ...whileDraining(state, framework.info, status),
     ...whilePreempted(task, status),
+    ...(isTerminal(status.state) && eviction(executor)),
     ...(executor.preempted && isTerminal(status.state) && preemption(executor)),
     source: 'SOURCE_EXECUTOR',
     container_status: withAgentAddress(state, {

@@ -18,6 +18,7 @@ import {
   type FileHandle,
   type FileStat,
 } from '../../runtime/ports.ts'
+import { cutOutput } from './cut-output.ts'
 import { removeTree } from './remove-tree.ts'
 
 /** From statfs(2). */
@@ -140,6 +141,8 @@ export const systemDisk: Disk = {
   giveTo: (path, { uid, gid }) => attempt(path, () => fs.chown(path, uid, gid)),
   setMode: (path, mode) => attempt(path, () => fs.chmod(path, mode)),
   openBelow: (directory, path) => attempt(path, () => openBelow(directory, path)),
+  cutOutput: (directory, path, keptBytes) =>
+    attempt(path, () => cutOutput(directory, path, keptBytes)),
   stat: (path) =>
     attempt(path, async () => {
       try {
@@ -148,6 +151,7 @@ export const systemDisk: Disk = {
         return {
           kind: kindOf(stat),
           size,
+          allocated: stat.blocks * 512,
           mtimeMs,
           ctimeMs,
           mode,
