@@ -1,5 +1,6 @@
 /** The agent of a host. Its tasks outlive it. */
 import type { Daemon } from '../../../src/host/daemon/context.ts'
+import { damageOf } from '../../../src/host/files/damage.ts'
 import type { HostFile } from '../../../src/host/files/host.ts'
 import { lostLoginIn } from '../../../src/host/files/loss.ts'
 import type { ChildSpec } from '../../../src/runtime/index.ts'
@@ -16,6 +17,8 @@ export function hostAgent(
   onLost: (login: string) => void,
 ): ChildSpec {
   const { host } = daemon
+  const damage = damageOf(host)
+  if (damage !== undefined) daemon.log.write('error', `${damage.message}. ${damage.advice}`)
   const agent = new NodeProcess(daemon, {
     node: {
       module: 'agent',
