@@ -213,7 +213,7 @@ export const errors = {
   LOG_NOT_ELECTED: {
     message: 'No new writer was elected for the log {log}: {reason}.',
     advice:
-      'Retry after a random delay; if it keeps failing, check that a quorum of replicas is voting.',
+      'Retry after a random delay; if it keeps failing, check that a quorum of replicas is voting. If most are lost for good, save the rest with --stale of "meseta backup save" or "meseta store save".',
   },
   LOG_LEASED: {
     message: 'The log {log} is leased to {holder} for another {remaining_ms} ms.',

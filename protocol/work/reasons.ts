@@ -51,6 +51,7 @@ export const reasonCodes = {
   DATA_UNREACHABLE: 'the {host} with its data is down or out of service',
   DATA_LOST: 'its data is no longer on its {host}',
   DATA_UNRESTORED: 'a restore of its data has begun, and has not finished',
+  NO_QUORUM: 'too few replicas of its state work',
   DATA_SPLIT: 'the data of its group is on several hosts',
   STORAGE_MISSING: 'its {storage} does not exist',
 
