@@ -16,10 +16,11 @@ import type { JobWorkload } from '../jobs/workload.ts'
 import { type Service, VERSION_FORMAT, type Version, versionOf } from '../services/service.ts'
 import { documentOf, settingsOf, templateOf } from '../services/updates/versions.ts'
 import { ServiceWorkload } from '../services/workload.ts'
+import { composeRestart } from './compose-restart.ts'
 import type { Defaults, Document, FormerDefault } from './former-default.ts'
 import { formerUser } from './users.ts'
 
-const formerDefaults: readonly FormerDefault[] = [formerUser]
+const formerDefaults: readonly FormerDefault[] = [composeRestart, formerUser]
 
 interface Kept<D> {
   readonly document: D

@@ -14,7 +14,7 @@ import {
   SANDBOX_FIELDS,
 } from '../../../../src/workloads/images.ts'
 import type { ServiceDocument } from '../../../../src/workloads/spec.ts'
-import { completedIn } from '../completions.ts'
+import { completedIn, failuresAmong, succeeded } from '../completions.ts'
 import { awaitedIndexes, isGlobal } from '../global.ts'
 import { vacantIndexes } from '../scaling/demand-policy.ts'
 import { indexesOf, setCount } from '../scaling/indexes.ts'
@@ -219,7 +219,7 @@ export function advanceUpdate(service: Service, nowMs: number): boolean {
       .filter((task) => task.version === target && isAvailable(service, task, nowMs))
       .map(({ index }) => index),
   )
-  for (const index of completedIn(service, target).keys()) available.add(index)
+  for (const index of succeeded(completedIn(service, target)).keys()) available.add(index)
   const awaited = isGlobal(service) ? awaitedIndexes(service) : indexesToAwait(service)
   const isComplete = available.size > 0 && awaited.every((index) => available.has(index))
   if (update === undefined) {
@@ -280,6 +280,8 @@ function failureOf(service: Service, update: Update, nowMs: number): string | un
     ([, each]) => each.version === service.target && each.count >= failures,
   )
   if (broken !== undefined) return failureText(broken)
+  const [ended] = failuresAmong(completedIn(service, service.target))
+  if (ended !== undefined) return ended.text
   // It waits for a person, who may take any time.
   if (awaitsPromotion(service, update)) return undefined
   const isLate = nowMs - update.progress_ms >= deadline * 1000
