@@ -11,7 +11,14 @@ import { awaitedParents, currentRun, followLastRuns, followOnlyOwn } from '../..
 import { documentOfRun, sharedDocument } from '../../jobs/changes.ts'
 import { causeAfter, obstacleTo, settleDependencies } from '../../jobs/dependencies.ts'
 import { parentsOf, roundToRepair } from '../../jobs/graph.ts'
-import { isActive, isStopping, type Job, type Run, submitterOf } from '../../jobs/job.ts'
+import {
+  hasFollowed,
+  isActive,
+  isStopping,
+  type Job,
+  type Run,
+  submitterOf,
+} from '../../jobs/job.ts'
 import { giveTurns } from '../../jobs/reconciler.ts'
 import {
   countRuns,
@@ -258,6 +265,11 @@ function refusedRetry(state: JobsState, job: Job, run: Run, answer: Answer): boo
     answer.refused(conflict(problem))
     return true
   }
+  if (problemOfFiles(state.files, job.name, run.document) !== undefined) {
+    const problem = `The files of run ${run.number} of ${job.name} have made room for newer ones. Submit it again.`
+    answer.refused(conflict(problem))
+    return true
+  }
   const obstacle = obstacleTo(run, lookUpIn(state))
   if (obstacle !== undefined) {
     const advice = 'Retry the steps before it first, or submit it again.'
@@ -323,6 +335,7 @@ function jobState(state: JobsState, workload: JobWorkload, describer: RunDescrib
     }),
     ...loginsState(runs.flatMap(({ members }) => members)),
     ...(job.runs.some(isStopping) && { stopping: true }),
+    ...(hasFollowed(job) && { has_followed: true }),
     ...(parents.length > 0 && { waits_for: parents }),
     ended,
     ...(succeededMs !== undefined && { succeeded: succeededMs / 1000 }),
