@@ -1,6 +1,7 @@
 /** Work that is submitted with the command: real processes, files and a real broker. */
 import { randomBytes } from 'node:crypto'
 import {
+  chmodSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -247,6 +248,7 @@ test(
 test('a pipeline of commands follows one run, and says why a step has not run', slow, async () => {
   const inRole = (...args: string[]) => meseta('job', args[0]!, '--role', 'lab', ...args.slice(1))
   const gate = file('gate', '')
+  chmodSync(directory, 0o755)
   const prepare = `until test -s ${gate}; do sleep 0.1; done; exit $(cat ${gate})`
   await inRole('run', 'prep', '--', prepare)
   const child = ['job', 'run', '--role', 'lab', '--after', 'prep', '--wait', 'step', '--', 'true']
