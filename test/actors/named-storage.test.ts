@@ -223,15 +223,15 @@ test('a plan says how much disk a group lacks, and stops warning once the size i
   await w.stop()
 })
 
-test('a plan warns if a service no longer gets named storage that has data', async () => {
+test('a service that would no longer get named storage with data is refused', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   await w.apply({ service: { web: sharing() } })
   await running(w, 'web')
-  const warningsFor = async (storage: unknown) =>
-    (await plan(w, { service: { web: program({ storage }) } })).apply_work.changes[0].warnings ?? []
+  const refusalOf = async (storage: unknown) =>
+    (await plan(w, { service: { web: program({ storage }) } })).error?.message
   for (const storage of [{ data: { ...media, name: 'other' } }, '100MB', undefined])
-    assert.match((await warningsFor(storage)).join(), 'no longer gets the storage media;')
-  assert.equal(await warningsFor({ elsewhere: media }), [])
+    assert.match(await refusalOf(storage), 'no longer gets the storage media,')
+  assert.is(await refusalOf({ elsewhere: media }), undefined)
   await w.stop()
 })
 

@@ -220,8 +220,6 @@ test('a plan warns of changes after which instances cannot use their data', asyn
     const answer = await w.call({ type: 'APPLY_WORK', apply_work: { work: db(more), plan: true } })
     return answer.apply_work.changes[0].warnings ?? []
   }
-  for (const storage of [{ files: '100MB' }, undefined])
-    assert.match((await warningsFor({ storage })).join(), "no longer gets its storage 'data'")
   assert.match((await warningsFor({ user: 'nobody' })).join(), 'keep their owner')
   assert.equal(await warningsFor({ storage: { data: '200MB', log: '10MB' }, cpus: 1 }), [])
   await w.stop()
