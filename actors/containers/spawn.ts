@@ -27,7 +27,7 @@ export interface Program {
   readonly support?: HostSupport | undefined
   /** Set if another program holds its standard streams. */
   readonly streams?: Streams
-  /** The agent's size for rotating its output, unless its container has one. 0 or absent: never. */
+  /** The agent's size for rotating its output, unless it is a job or its container has one. 0 or absent: never. */
   readonly outputBytesMax?: number
 }
 
@@ -42,7 +42,8 @@ export function spawnOptions(
   const hasImage = container?.mesos?.image !== undefined
   const isPlain = !hasImage && container?.type !== 'DOCKER'
   const home = user.isBuiltIn && { HOME: hasImage ? sandboxPath : run.sandbox }
-  const ownMaxMb = container?.output_max
+  // The output of a job is its result.
+  const ownMaxMb = container?.output_max ?? ('MESETA_JOB' in env ? 0 : undefined)
   const options = {
     command,
     args,
