@@ -1,4 +1,4 @@
-/** Replicated states of services that would lose their quorum with one host. */
+/** Replicated states of services that have lost their quorum, or would lose it with one host. */
 import type { ServiceState, StateReplicas } from '../../protocol/work/index.ts'
 import type { Facts } from './facts.ts'
 import { listed, type Problem, problem } from './problems.ts'
@@ -14,11 +14,25 @@ export function spareReplicas(count: number): number {
 export function quorumNotices({ services = [], agents }: Facts): Problem[] {
   const away = agents?.agents.filter(({ state }) => state !== 'active') ?? []
   const hosts = (agents?.active ?? 0) + away.length
-  return services.flatMap(({ name, replicas }) => {
+  return services.flatMap((service) => {
+    const { name, replicas } = service
+    if (lacksQuorum(service)) {
+      const cause = `the state of the service ${name} has no quorum, so it and its entities do not answer`
+      return problem('no-quorum', name, cause, regainQuorum(name))
+    }
     const risk = quorumRisk({ name, replicas }, hosts)
     if (risk === undefined) return []
     return problem('quorum-on-one-host', name, `the service ${name} ${risk.cause}`, risk.next)
   })
+}
+
+/** A program that fails everywhere is its owner's matter. */
+function lacksQuorum({ reasons = [], keeps_failing, available }: ServiceState): boolean {
+  return reasons.some(({ code }) => code === 'NO_QUORUM') && !(keeps_failing && available === 0)
+}
+
+export function regainQuorum(service: string): string {
+  return `Bring its other replicas back: "meseta service info ${service}" says where they are. If they are lost for good, run "meseta backup save FILE --stale" to save a replica that is left, and then "meseta backup restore-data FILE ${service} --force". If none is left, restore your last backup.`
 }
 
 /**

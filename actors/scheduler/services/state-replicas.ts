@@ -3,12 +3,17 @@
  * the state by itself when it restarts with a lower `state_replicas`. Until then, its instance must not go away.
  */
 import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol/state.ts'
-import type { StateReplicas } from '../../../protocol/work/index.ts'
+import type { Reason, StateReplicas } from '../../../protocol/work/index.ts'
 import { nodeNameOf } from '../../../protocol/work/names.ts'
+import { regainQuorum } from '../../../src/health/quorums.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import type { VolumeBinding } from '../core/groups.ts'
+import { because } from '../core/reasons.ts'
 import { setCount } from './scaling/indexes.ts'
-import { isAvailable, type Service, versionOf } from './service.ts'
+import { isAvailable, isReady, type Service, versionOf } from './service.ts'
+
+/** A replica that has just been launched votes within this time. */
+const START_MS = 30_000
 
 /** Tells an instance who should have a replica, who else may have data, and how large its volume is. */
 export function stateVariables(
@@ -46,6 +51,41 @@ export function replicasOf(service: Service, tied: boolean): StateReplicas | und
     return home === undefined ? [] : { index, hostname: home.host }
   })
   return { count, placed, ...(tied && { tied }) }
+}
+
+interface Outages {
+  /** The ids of the agents that do not answer. */
+  readonly silent: Pick<ReadonlySet<string>, 'has'>
+  /** The ids of the bindings that no task can get. */
+  readonly blocked: Pick<ReadonlySet<string>, 'has'>
+}
+
+/** Undefined unless too few replicas work. One that merely restarts counts as working. */
+export function explainQuorum(
+  service: Service,
+  nowMs: number,
+  outages: Outages,
+): Reason | undefined {
+  const { name, members, homes = {}, failures } = service
+  const count = versionOf(service)?.template.state_replicas ?? 0
+  const indexes = [...Array(count).keys()]
+  // A state that has never started has no quorum to lose, and an update may be adding replicas.
+  if (service.count === 0 || !indexes.some((index) => homes[index]?.used)) return undefined
+  const isUp = (index: number) => {
+    const home = homes[index]
+    const task = members.findLast((each) => each.index === index)
+    if (task === undefined)
+      return home?.used
+        ? !outages.blocked.has(home.id) && (failures[index]?.count ?? 0) < 2
+        : service.update !== undefined
+    if (outages.silent.has(task.agent_id) || task.state === 'unreachable') return false
+    const isStarting = nowMs - task.launched_ms < START_MS && (failures[index]?.count ?? 0) < 2
+    return isReady(service, task) || task.ending === true || isStarting
+  }
+  const up = indexes.filter(isUp).length
+  if (up > count / 2) return undefined
+  const message = `its state has no quorum: ${up} of its ${count} replicas ${up === 1 ? 'works' : 'work'}`
+  return because('NO_QUORUM', `${message}. ${regainQuorum(name)}`)
 }
 
 /** Why a service cannot have this count: the end of a sentence. With 0, all data stays as it is. */
