@@ -10,8 +10,9 @@ import { CommandError, usage } from '../base/command-error.ts'
 import { didYouMean } from '../base/input/suggestions.ts'
 import { itemsOf } from '../containers/volumes/items.ts'
 import { partName, type SavedData, standsFor } from './data/part.ts'
+import { partsNamed } from './data/selection.ts'
 import { servicesIn } from './documents.ts'
-import type { Backup } from './file.ts'
+import type { Backup, Part } from './file.ts'
 import { isData } from './index.ts'
 import { checkSection, readSection } from './sections.ts'
 import { encodeState, type NamedValue } from './state-file.ts'
@@ -28,8 +29,16 @@ type Bytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
 /** @throws CommandError NOT_FOUND or USAGE, which says why the backup has no such data */
 export function findData(backup: Backup, service: string, index: number | undefined): SavedData {
-  const all = backup.parts.filter(isData).map(({ content }) => content as SavedData)
-  const own = all.filter((each) => each.service === service)
+  const contentsOf = (parts: readonly Part[]) => parts.map(({ content }) => content as SavedData)
+  const all = contentsOf(backup.parts.filter(isData))
+  const own = contentsOf(partsNamed(backup.parts.filter(isData), service))
+  const subjects = [...new Set(own.map((each) => each.service))]
+  if (subjects.length > 1)
+    throw usage(`${service} mounts several volumes`, `Name one of them: ${subjects.join(', ')}.`)
+  // Beside a state, which has no index, each instance may have files.
+  const exact = own.filter((each) => each.index === index)
+  if (exact.length === 1 && own.some(({ source }) => source === 'state'))
+    return exact[0] as SavedData
   const matching = own.filter((each) => index === undefined || (each.index ?? index) === index)
   const gaps = (backup.missing ?? []).filter(
     ({ name }) =>
@@ -52,7 +61,7 @@ export function findData(backup: Backup, service: string, index: number | undefi
     throw unknownService(service, [...known, ...all.map((each) => each.service)])
   throw lacks(
     `the backup has no data of ${service}`,
-    'A backup has the data of a service only if its document has the field backup. For the document, add --document.',
+    '"meseta backup show" lists the parts with data. For the document, add --document.',
   )
 }
 

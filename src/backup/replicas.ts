@@ -13,6 +13,8 @@ export interface Replica {
 export interface ReplicatedLog {
   /** The replica that has learned the most. */
   readonly best: Replica
+  /** Whether that one has any entries. */
+  readonly hasData: boolean
   /** The nodes of all replicas, whether or not they answer. */
   readonly nodes: readonly string[]
   /** The nodes whose replicas vote. */
@@ -41,12 +43,13 @@ export async function logsAmong(
   const logs: Array<ReplicatedLog & { voters: string[] }> = []
   const rank = ({ status }: { status: string }) => Number(status === 'VOTING')
   answers.sort((a, b) => b.learned - a.learned || rank(b) - rank(a))
-  for (const { replica, status, replicas: nodes = [replica.node] } of answers) {
+  for (const { replica, status, learned, replicas: nodes = [replica.node] } of answers) {
     // It is not a member yet, or any more.
     if (['JOINING', 'REMOVED'].includes(status)) continue
     const voters = status === 'VOTING' ? [replica.node] : []
     const same = logs.find((log) => nodes.some((node) => log.nodes.includes(node)))
-    if (same === undefined) logs.push({ best: replica, nodes: nodes.toSorted(), voters })
+    if (same === undefined)
+      logs.push({ best: replica, hasData: learned >= 0, nodes: nodes.toSorted(), voters })
     else same.voters.push(...voters)
   }
   // Otherwise the backup would lack that log without a word.
@@ -65,17 +68,25 @@ export function hasQuorum({ nodes, voters }: ReplicatedLog): boolean {
  * @throws CommandError NO_QUORUM unless that is allowed
  */
 export function isReadAlone(
-  { terminal }: Pick<Cluster, 'terminal'>,
+  { terminal }: { readonly terminal: Pick<Cluster['terminal'], 'note'> },
   name: string,
   log: ReplicatedLog,
   stale: boolean,
 ): boolean {
   if (hasQuorum(log)) return false
+  // An empty copy would pass for the newest one.
+  if (!log.hasData) {
+    const next =
+      'None of those that answer has any data. Start the others, or use an earlier backup.'
+    throw new CommandError('NO_QUORUM', withoutQuorum(name, log), next)
+  }
   if (!stale) {
     const next = 'If the others are lost, add --stale to save what the remaining replicas have.'
     throw new CommandError('NO_QUORUM', withoutQuorum(name, log), next)
   }
-  terminal.note(`warning: ${name} has no quorum; its copy on ${log.best.node} may lack changes`)
+  terminal.note(
+    `warning: ${name} has no quorum, so it is read from ${log.best.node} alone. That copy may lack the last changes, and all that the others made while it was down or cut off`,
+  )
   return true
 }
 

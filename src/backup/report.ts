@@ -2,14 +2,15 @@
 import type { NewerTask, RestoreRecord } from '../../protocol/restore.ts'
 import { counted } from '../base/counted.ts'
 import { renderTable } from '../terminal/listing.ts'
-import { coverageAdvice, storageAdvice } from './data/coverage.ts'
+import { coverageAdvice } from './data/coverage.ts'
 import type { Contents } from './file.ts'
 import type { SavedState } from './states.ts'
 
 /** A field is undefined if the backup does not tell. */
 export function uncoveredBy({ parts }: Contents) {
   const saved = parts.find(({ kind }) => kind === 'scheduler')?.content as SavedState | undefined
-  return { uncovered: saved?.uncovered, uncovered_storage: saved?.uncovered_storage }
+  const { uncovered, uncovered_storage = uncovered && [] } = saved ?? {}
+  return { uncovered, uncovered_storage }
 }
 
 /** A line for each service and named storage whose data is not in the backup. */
@@ -24,7 +25,7 @@ export function gapsOf(contents: Contents): string[] {
   if (uncovered?.length) lines.push(coverageAdvice)
   for (const name of uncovered_storage)
     lines.push(`warning: the backup does not cover the storage ${name}`)
-  return uncovered_storage.length > 0 ? [...lines, storageAdvice] : lines
+  return lines
 }
 
 export function reportOf(record: RestoreRecord): string {

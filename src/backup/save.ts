@@ -4,10 +4,9 @@ import { CommandError, usage } from '../base/command-error.ts'
 import { untilStopped } from '../base/signals.ts'
 import type { ConnectionOptions } from '../cluster/connection.ts'
 import { listServices } from '../submit/client.ts'
-import { listNamedStorage } from '../submit/storage.ts'
 import { version } from '../version.ts'
 import { Draft, isOwnDiskFull, withArchive } from './archive.ts'
-import { readDocuments, storageWithoutService, uncoveredIn } from './data/coverage.ts'
+import { readDocuments, uncoveredIn } from './data/coverage.ts'
 import { serviceData, standsFor } from './data/part.ts'
 import { type DataOptions, saveData } from './data/save.ts'
 import {
@@ -25,13 +24,12 @@ import {
   kinds,
   type Selection,
   selector,
-  serviceOf,
   withNodes,
 } from './index.ts'
 import type { Cluster } from './parts.ts'
 import { scheduler } from './scheduler.ts'
 import { whileKeysStay } from './secret-keys.ts'
-import { type SavedState, stateReplicas, states } from './states.ts'
+import { type SavedState, stateReplicas } from './states.ts'
 
 export interface SaveChoices extends Selection {
   /** Absolute, or `-` for standard output. */
@@ -69,7 +67,7 @@ async function collect(
   choices: SaveChoices,
 ): Promise<Contents> {
   const { client, terminal } = cluster
-  const { only = [], skip = [], dataTimeoutMs: timeoutMs } = choices
+  const { only = [], skip = [], stale, dataTimeoutMs: timeoutMs } = choices
   const saved = new Date().toISOString()
   const found: string[] = []
   const isSelected = selector(choices)
@@ -80,7 +78,7 @@ async function collect(
   })
   requireProtection(parts, choices)
   await warnOfPlainLogs(cluster)
-  const settings = { options, client, draft, timeoutMs, wants, note: terminal.note }
+  const settings = { options, client, draft, timeoutMs, stale, wants, note: terminal.note }
   const missing = found.includes(scheduler.kind) ? await addData(parts, settings) : []
   checkNames({ only }, found)
   // Not an error, because its nodes may be down.
@@ -97,15 +95,8 @@ async function addData(
   const { client } = settings
   try {
     const documents = await readDocuments(client, await listServices(client))
-    const withState = parts
-      .filter(({ kind }) => kind === states.kind)
-      .flatMap((part) => serviceOf(part, { parts }) ?? [])
-    const gaps = {
-      uncovered: uncoveredIn(documents, withState),
-      uncovered_storage: storageWithoutService(documents, await listNamedStorage(client)),
-    }
     for (const { content } of parts.filter(({ kind }) => kind === scheduler.kind))
-      Object.assign(content as SavedState, gaps)
+      Object.assign(content as SavedState, { uncovered: uncoveredIn(documents) })
     const data = await untilStopped((signal) => saveData(documents, { ...settings, signal }))
     parts.push(...data.parts)
     return data.missing

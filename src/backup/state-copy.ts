@@ -4,33 +4,30 @@ import { type FileHandle, open, rename, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import type { Reply } from '../../protocol/message.ts'
 import {
   BATCH_BYTES,
   CommitVariables,
   FetchVariable,
   NAMES_MAX,
   RESTORING,
-  SnapshotVariables,
 } from '../../protocol/state.ts'
 import { syncToDisk } from '../adapters/storage/whole-file.ts'
 import { CommandError, codeOf, usage } from '../base/command-error.ts'
 import { onStopSignals } from '../base/signals.ts'
 import type { RemoteState } from '../cluster/states.ts'
 import { decodeState, encodeState, type NamedValue } from './state-file.ts'
+import type { StateReader } from './state-reading.ts'
 
-/** A snapshot is lost when another node begins to serve the state. */
-const attemptsMax = 5
 const commitsMax = 8
 const restoreAgain = 'Its entities stay stopped. Run "meseta store restore" again.'
 
 /** Resolves with the number of variables. `-` is standard output. */
-export async function saveState(state: RemoteState, path: string): Promise<number> {
+export async function saveState(reader: StateReader, path: string): Promise<number> {
   const draft = `${path}.${crypto.randomUUID().slice(0, 8)}.tmp`
   // A slow reader of the output would let the snapshot expire.
   const file = await (path === '-' ? scratchFile() : open(draft, 'ax', 0o600))
   try {
-    const count = await untilSignal(writeSnapshot(state, file))
+    const count = await untilSignal(writeSnapshot(reader, file))
     if (path === '-') {
       const bytes = file.createReadStream({ start: 0, autoClose: false })
       await pipeline(bytes, process.stdout, { end: false })
@@ -47,44 +44,11 @@ export async function saveState(state: RemoteState, path: string): Promise<numbe
   }
 }
 
-function writeSnapshot(state: RemoteState, file: FileHandle): Promise<number> {
-  return withSnapshot(state, async (pages) => {
+function writeSnapshot(reader: StateReader, file: FileHandle): Promise<number> {
+  return reader.read(async (pages) => {
     await file.truncate()
     for await (const bytes of encodeState(pages)) await file.appendFile(bytes)
   })
-}
-
-/**
- * Reads all variables as of one moment, and resolves with their number.
- * @param write is called again if the snapshot is lost, and must then start afresh
- */
-export async function withSnapshot(
-  state: RemoteState,
-  write: (pages: AsyncIterable<Reply<typeof SnapshotVariables>>) => Promise<void>,
-): Promise<number> {
-  let offset = 0
-  async function* pages() {
-    for (let next = {}; ;) {
-      const page = await state.ask(SnapshotVariables, next)
-      if (page.variables.some(({ name }) => name === RESTORING)) {
-        const problem = 'the state is incomplete, because its restore has not ended'
-        throw new CommandError('CONFLICT', problem, 'Wait for the restore, or run it again.')
-      }
-      yield page
-      offset += page.variables.length
-      if (offset >= page.count) return
-      next = { snapshot: page.snapshot, offset }
-    }
-  }
-  for (let attempt = 1; ; attempt++) {
-    try {
-      await write(pages())
-      return offset
-    } catch (error) {
-      if (codeOf(error) !== 'PAGE_EXPIRED' || attempt === attemptsMax) throw error
-      offset = 0
-    }
-  }
 }
 
 export interface SavedFile {

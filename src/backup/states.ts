@@ -34,7 +34,7 @@ const SavedState = Type.Object({
   uncovered: Type.Optional(
     Type.Array(Type.Object({ service: Type.String(), data: Type.String() })),
   ),
-  /** Likewise, the named storage that no service mounts. */
+  /** Likewise, the named storage that no service mounts. Only backups without live copies have it. */
   uncovered_storage: Type.Optional(Type.Array(Type.String())),
 })
 export type SavedState = Static<typeof SavedState>

@@ -31,6 +31,10 @@ export class RemoteState {
     this.#nodes = nodes
   }
 
+  get nodes(): readonly string[] {
+    return this.#nodes
+  }
+
   /** A commit may be sent twice, so that must be harmless. */
   async ask<M extends Message>(message: M, body: Payload<M>): Promise<Reply<M>> {
     const untilMs = performance.now() + timeoutMs
@@ -78,8 +82,7 @@ export async function findState(
   own: string | undefined,
 ): Promise<RemoteState> {
   if (node !== '') return new RemoteState(ask, id, [node])
-  const all = await (service === '' ? nodesWith(client, id) : nodesOf(client, { matching: id }))
-  const holders = all.filter(({ actors }) => actors.some((actor) => actor.id === id))
+  const holders = await holdersOf({ client, service }, id)
   const named = await Promise.all(
     holders.map(async (info) => ({ ...info, service: await serviceOf(ask, id, info) })),
   )
@@ -99,6 +102,16 @@ export async function findState(
   const names = nodes.map((each) => each.node)
   const replicas = names.filter((name) => members?.includes(name))
   return new RemoteState(ask, id, replicas.length > 0 ? replicas : names.slice(0, 1))
+}
+
+async function holdersOf({ client, service }: Pick<Reach, 'client' | 'service'>, id: string) {
+  const all = await (service === '' ? nodesWith(client, id) : nodesOf(client, { matching: id }))
+  return all.filter(({ actors }) => actors.some((actor) => actor.id === id))
+}
+
+/** The replicas that run below the states with this id. They may belong to several logs. */
+export async function replicasBelow(reach: Reach, id: string) {
+  return Array.from(logsOf(await holdersOf(reach, id), id), ([node, log]) => ({ node, log }))
 }
 
 /** The name of a replicated state. Otherwise empty. */

@@ -63,7 +63,7 @@ export function lastBackups(picture: Picture): LastBackup[] {
 export const scheduleAdvice =
   'Set dir and passphrase_file under [backup.schedule] in the config.toml of a server.'
 
-/** A service asks for backups that nobody makes, as after the removal of the server that made them. */
+/** A service has data for backups that nobody makes, as after the removal of the server that made them. */
 export function noBackupNotices({ servers }: Picture, facts: Facts): Problem[] {
   const { services = [], reports } = facts
   const asking = services.flatMap(({ name, has_backup }) => (has_backup ? name : []))
@@ -127,7 +127,7 @@ function adviceOf(picture: Picture, server: Server, view: BackupsView): string {
   if (code === backupCodes.full)
     return `Make room in ${dir} on ${name}. It must hold one backup more than keep, because the server deletes old ones only after it has saved a new one. ${settings} It tries again by itself.`
   if (view.incomplete)
-    return `Check that the service runs and its host answers, and the field backup of its document. The server tries again by itself, and ${log} on ${name} shows the details.`
+    return `Check that the service runs and its host answers, and the field backup of its document. For more than 10 GB of files, that must be set, as to "live" or "none". The server tries again by itself, and ${log} on ${name} shows the details.`
   const checkDisk =
     dir === undefined ? '' : `Check that ${dir} on ${name} is mounted and has room. `
   const check = clusterFailure.test(code) ? `Run "meseta doctor" on ${name}. ` : checkDisk

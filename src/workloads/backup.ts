@@ -1,12 +1,12 @@
-/** The field `backup`: which data of a service goes into the backups of its cluster. */
+/** The field `backup`: how the backups of a cluster save the data of a service or job. Without it, they copy the files. */
 import { flag, oneOf, optional, type Read, table, withRule, withShortForm } from './fields.ts'
 import { isTable } from './literal.ts'
 import { type InstanceWithStorage, usesStorage } from './storage.ts'
 import { command } from './task-spec.ts'
 
 const fields = table({
-  /** `none` says that the data needs no backup. */
-  data: oneOf('state', 'storage', 'dump', 'none'),
+  /** `live` is the default without its limit on the size. `none` says that the data needs no backup. */
+  data: oneOf('state', 'storage', 'live', 'dump', 'none'),
   /** Stops the instance while the last changes of its storage are copied. */
   stop: optional(flag()),
   /** Runs in an instance, and writes the data to standard output. */
@@ -29,6 +29,17 @@ export const backup = withRule(withShortForm(fields, longFormOf), (given) => {
   return undefined
 })
 
+/** A job has no instance that could print a dump. */
+export const jobBackup = withShortForm(
+  table({ data: oneOf('storage', 'live', 'none') }),
+  longFormOf,
+)
+
+/** Whether backups have any data of the service. */
+export function isBackedUp(given: Omit<WithBackup, 'state_replicas'>): boolean {
+  return given.backup === undefined ? usesStorage(given) : given.backup.data !== 'none'
+}
+
 function longFormOf(given: unknown): unknown {
   if (!isTable(given)) return { data: given }
   return 'dump' in given || 'restore' in given ? { data: 'dump', ...given } : given
@@ -46,9 +57,9 @@ export function validateBackup(given: WithBackup): string | undefined {
     return 'asks for a backup of its state, but has no state_replicas'
   if (given.backup?.empty && !usesStorage(given))
     return 'asks for a restore into empty storage, but has no storage'
-  if (given.backup?.data !== 'storage') return undefined
+  if (given.backup?.data !== 'storage' && given.backup?.data !== 'live') return undefined
   if (!usesStorage(given)) return 'asks for a backup of its storage, but has none'
-  return hasState
+  return hasState && given.backup.data === 'storage'
     ? 'has state_replicas, whose files cannot be copied one by one: use backup = "state"'
     : undefined
 }

@@ -1,5 +1,6 @@
 /** The document of a job (spec.ts). */
 import { sentFileOf } from '../../protocol/work/files.ts'
+import { jobBackup } from './backup.ts'
 import {
   duration,
   flag,
@@ -49,6 +50,7 @@ export const job = withRule(
       ...template,
       ...handling,
       storage: optional(jobStorage),
+      backup: optional(jobBackup),
       /** When it runs: one of these, or only on request. */
       schedule: optional(schedule),
       after: withDefault(after, []),

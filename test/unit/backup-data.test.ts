@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Draft } from '../../src/backup/archive.ts'
-import { storageWithoutService, uncoveredIn } from '../../src/backup/data/coverage.ts'
+import { uncoveredIn } from '../../src/backup/data/coverage.ts'
 import { findCommand } from '../../src/backup/data/dump.ts'
 import type { SavedData } from '../../src/backup/data/part.ts'
 import { markRestore, unfinishedRestore } from '../../src/backup/data/unrestored.ts'
@@ -104,31 +104,17 @@ test('a backup that could not be saved or restored is refused', () => {
     assert.match(JSON.stringify(parsed(fields)), problem)
 })
 
-test('each service with data that no backup has is named', () => {
-  const named = (name: string) => ({ storage: { data: { name, size: 10 } } })
-  const all = {
-    stateless: {},
-    cache: { storage: 10, backup: 'none' },
-    uploads: { ...named('media'), backup: 'storage' },
-    gallery: named('media'),
-    db: { storage: 10 },
-    orders: withState,
-    mixed: { ...withState, storage: { data: 10, files: 10 }, backup: 'state' },
-    wiki: { ...named('pages'), volumes: ['/srv/wiki:wiki'] },
-  }
+test('each service that writes to its host is named, until its document decides', () => {
+  const volumes = ['/srv/wiki:wiki']
+  const all = { db: { storage: 10 }, wiki: { volumes }, cache: { volumes, backup: 'none' } }
   const documents = Object.entries(all).map(([name, fields]) => {
     const document = parsed(fields)
     assert.ok(document.ok)
     return [name, document.value] as const
   })
   assert.equal(uncoveredIn(new Map(documents)), [
-    { service: 'db', data: 'its storage' },
-    { service: 'orders', data: 'its state and entities' },
-    { service: 'mixed', data: 'its storage' },
-    { service: 'wiki', data: 'the storage pages, /srv/wiki on its host' },
+    { service: 'wiki', data: '/srv/wiki on its host' },
   ])
-  const storage = ['media', 'pages', 'results'].map((name) => ({ name }))
-  assert.equal(storageWithoutService(new Map(documents), storage), ['results'])
 })
 
 test('an unfinished restore outlasts an update, and ends for one instance or for all', async () => {

@@ -111,6 +111,7 @@ export function startTransfer(
     to,
     volume,
     keepsRunning,
+    only: kind === 'save' ? request.only : undefined,
     chown,
     volumes: kind === 'restore' ? (volumes ?? {}) : undefined,
     ...rights,

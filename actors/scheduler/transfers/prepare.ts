@@ -34,6 +34,8 @@ export interface Order {
   readonly volumes?: Readonly<Record<string, number>> | undefined
   /** A save that stops no task. */
   readonly keepsRunning: boolean
+  /** The volumes that a save reads. Default: all. */
+  readonly only?: readonly string[] | undefined
   readonly chown: TransferRequest['chown']
   /** The caller has the rights of root. */
   readonly isTrusted: boolean
@@ -50,12 +52,18 @@ export function partsWithStorage(state: DataState, record: TransferRecord): Part
 export function* prepare(state: DataState, transfer: Transfer, order: Order): Steps<boolean> {
   const { record } = transfer
   const { kind } = record
-  const parts = partsWithStorage(state, record)
+  const isWanted = (part: Part, folder: string) =>
+    order.only?.includes(folderIn(record, part, folder)) ?? true
+  const parts = partsWithStorage(state, record).filter((part) =>
+    Object.keys(declaredSizes(state, part)).some((folder) => isWanted(part, folder)),
+  )
   if (parts.length === 0) throw new TransferFailure('its group has no data yet', 'NOT_FOUND')
   const agents = yield* agentsNow(state)
   for (const part of parts) {
     const source = yield* findSource(state, record, part, agents)
-    if (source !== undefined) part.source = source
+    if (source === undefined) continue
+    const volumes = Object.entries(source.volumes).filter(([folder]) => isWanted(part, folder))
+    part.source = { ...source, volumes: Object.fromEntries(volumes) }
   }
   const data = parts.flatMap((holder) => (holder.source ? { holder, binding: holder.source } : []))
   const from = onlyHostOf(data)

@@ -17,7 +17,7 @@ import { writtenPaths } from '../../workloads/written-paths.ts'
 import { documentIn, sentFilesIn } from '../documents.ts'
 import type { Contents, Part } from '../file.ts'
 import { namedStorageOf } from './coverage.ts'
-import type { SavedData } from './part.ts'
+import { type SavedData, storageOfSubject } from './part.ts'
 import { type FileRestore, restoreParts } from './restore/from-file.ts'
 import { unfinishedRestore } from './unrestored.ts'
 
@@ -36,7 +36,14 @@ export async function restoreAs(
 ): Promise<{ readonly service: string; readonly failed: Part[] }> {
   const client = inAllRoles(restore.client)
   const saved = parts.map(({ content }) => content as SavedData)
-  const { service: source, source: kind } = saved[0] as SavedData
+  const { service: source } = saved[0] as SavedData
+  if (storageOfSubject(source) !== undefined)
+    throw usage(
+      `--as: ${source} is named storage, and not a service`,
+      `"meseta backup extract FILE ${source}" gets its files, which "meseta storage restore" reads.`,
+    )
+  // A service with a state may also have files. It must run to load the state.
+  const kind = saved.find((each) => each.source !== 'storage')?.source ?? 'storage'
   const service = nameBeside(source, given)
   const live = (await unlessMissing(describeService(client, source)))?.document
   const original = (live as ServiceDocument | undefined) ?? documentIn(backup, source)

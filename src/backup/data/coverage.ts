@@ -1,13 +1,13 @@
-/** Finds the services and the named storage whose data is in no backup. */
+/** Reads the documents, and says which data they have. */
 import { shortName } from '../../../protocol/work/names.ts'
 import { forEachAtOnce } from '../../cluster/at-once.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { describeService, unlessMissing } from '../../submit/client.ts'
+import { describeJob, describeService, instancesOf, unlessMissing } from '../../submit/client.ts'
+import { homesOf } from '../../submit/storage.ts'
 import { tasksOf } from '../../workloads/parts.ts'
-import type { ServiceDocument } from '../../workloads/spec.ts'
-import { ownStorage } from '../../workloads/storage.ts'
-import { storageOf } from '../../workloads/uses.ts'
-import { writtenPaths } from '../../workloads/written-paths.ts'
+import type { JobDocument, ServiceDocument } from '../../workloads/spec.ts'
+import { namedMounts } from '../../workloads/storage.ts'
+import { pathsOf, storageOf } from '../../workloads/uses.ts'
 
 const requestsAtOnce = 16
 
@@ -15,70 +15,76 @@ export type Documents = ReadonlyMap<string, ServiceDocument>
 
 export interface Uncovered {
   readonly service: string
-  /** For people, as in `its storage`. */
+  /** For people, as in `/srv/wiki on its host`. */
   readonly data: string
 }
 
 export const coverageAdvice =
-  'Add backup to the document: "state", "storage", or for a database { dump = "...", restore = "..." }. "none" accepts the loss.'
-
-export const storageAdvice =
-  'Backups have named storage only if a service with backup = "storage" mounts it. Otherwise run "meseta storage save NAME --file FILE".'
+  'Backups cannot read paths of a host. Keep the data in "storage", or add backup = { dump = "...", restore = "..." } to the document. If you save it in another way, add backup = "none".'
 
 /** In the order of the names. */
-export async function readDocuments(
+export function readDocuments(
   client: ClusterClient,
   services: ReadonlyArray<{ readonly name: string }>,
 ): Promise<Documents> {
-  const documents: Array<[string, ServiceDocument]> = []
-  await forEachAtOnce(services, requestsAtOnce, async ({ name }) => {
-    const found = await unlessMissing(describeService(client, name))
-    if (found !== undefined) documents.push([name, found.document as ServiceDocument])
+  const names = services.map(({ name }) => name)
+  return readEach(names, (name) => describeService(client, name))
+}
+
+export function readJobDocuments(
+  client: ClusterClient,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, JobDocument>> {
+  return readEach([...new Set(names)], (name) => describeJob(client, name))
+}
+
+async function readEach<T>(
+  names: readonly string[],
+  describe: (name: string) => Promise<{ readonly document: unknown }>,
+): Promise<Map<string, T>> {
+  const documents: Array<[string, T]> = []
+  await forEachAtOnce(names, requestsAtOnce, async (name) => {
+    const found = await unlessMissing(describe(name))
+    if (found !== undefined) documents.push([name, found.document as T])
   })
   return new Map(documents.sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-export function asksForBackup({ backup }: ServiceDocument): boolean {
-  return backup !== undefined && backup.data !== 'none'
+/** Instances that were scaled away keep their volumes, but are no longer a part of the service. */
+export async function indexesWithData(
+  client: ClusterClient,
+  service: string,
+  { mode, count }: ServiceDocument,
+): Promise<number[]> {
+  const all = (await homesOf(client, service)).map(({ index }) => index)
+  if (mode !== 'global') return all.filter((index) => !count || index < count)
+  const running = (await instancesOf(client, service)).map(({ index }) => index)
+  return all.filter((index) => running.includes(index))
 }
 
-export function namedStorageOf(service: string, document: ServiceDocument): string[] {
-  return storageOf(service, document).map(([name]) => name)
+/** The full names. */
+export function namedStorageOf(user: string, document: ServiceDocument | JobDocument): string[] {
+  return storageOf(user, document).map(([name]) => name)
 }
 
-/** Only a service can ask for a backup, so none has the storage that no service mounts. */
-export function storageWithoutService(
-  documents: Documents,
-  all: ReadonlyArray<{ readonly name: string }>,
-): string[] {
-  const mounted = new Set([...documents].flatMap(([name, each]) => namedStorageOf(name, each)))
-  return all.map(({ name }) => name).filter((name) => !mounted.has(name))
+/** The same, without the storage that it only reads. */
+export function writtenStorageOf(user: string, document: ServiceDocument | JobDocument): string[] {
+  const mounts = tasksOf(document).flatMap(namedMounts)
+  const isWritten = (full: string) =>
+    mounts.some(([, { name, read_only }]) => name === shortName(full) && !read_only)
+  return namedStorageOf(user, document).filter(isWritten)
 }
 
-/** @param withState the services whose state the backup has although they do not ask for that */
-export function uncoveredIn(documents: Documents, withState: readonly string[] = []): Uncovered[] {
-  const savedStorage = new Set(
-    [...documents].flatMap(([service, document]) =>
-      document.backup?.data === 'storage' ? namedStorageOf(service, document) : [],
-    ),
-  )
+/** The volume with the replicas of its state. Their files must not be restored one by one. */
+export function stateFolder({ state_replicas }: ServiceDocument): string | undefined {
+  return state_replicas === undefined ? undefined : 'data'
+}
+
+/** The services that write to paths of their hosts. No backup can have those. */
+export function uncoveredIn(documents: Documents): Uncovered[] {
   return [...documents].flatMap(([service, document]) => {
-    const saved = document.backup?.data ?? (withState.includes(service) ? 'state' : undefined)
-    if (saved === 'none' || saved === 'dump') return []
-    const hasState = document.state_replicas !== undefined
-    const hasFiles = Object.keys(ownStorage(document) ?? {}).some(
-      (folder) => !hasState || folder !== 'data',
-    )
-    const data = [
-      ...(hasState && saved !== 'state' ? ['its state and entities'] : []),
-      ...(hasFiles && saved !== 'storage' ? ['its storage'] : []),
-      ...namedStorageOf(service, document)
-        .filter((name) => !savedStorage.has(name))
-        .map((name) => `the storage ${shortName(name)}`),
-      ...tasksOf(document)
-        .flatMap(writtenPaths)
-        .map(({ path }) => `${path} on its host`),
-    ]
-    return data.length === 0 ? [] : { service, data: data.join(', ') }
+    if (document.backup?.data === 'none' || document.backup?.data === 'dump') return []
+    const paths = pathsOf(document)
+    return paths.length === 0 ? [] : { service, data: `${paths.join(', ')} on its host` }
   })
 }

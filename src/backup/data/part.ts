@@ -8,18 +8,41 @@ import type { PartFormat } from '../parts.ts'
 import { Section, type SectionWriter } from '../sections.ts'
 
 const SavedData = Type.Object({
+  /** Or `@NAME` for named storage that goes with no service. */
   service: Type.String(),
   /** Absent if the instances share the data. */
   index: Type.Optional(Uint32),
   source: Type.Enum(['state', 'storage', 'dump']),
   section: Section,
+  /** The files were in use, and no document has said that such a copy of them is sound. */
+  live: Type.Optional(Type.Object({ volumes: Type.Array(Type.String()) })),
+  /** For named storage: the services and jobs whose data it is. */
+  users: Type.Optional(Type.Array(Type.String())),
+  /** A state without a quorum was read from one replica, so it may lack changes. */
+  stale: Type.Optional(Type.Boolean()),
+  /** Those of the scheduler. They identify the cluster. */
+  framework_ids: Type.Optional(Type.Array(Type.String())),
 })
 export type SavedData = Static<typeof SavedData>
 
 export const serviceData: PartFormat<SavedData> = {
   kind: 'data',
   check: checker('data', SavedData),
-  describe: ({ source, section }) => `its ${source}, ${bytesText(section.length)} compressed`,
+  describe({ source, section, live, stale }) {
+    const what = live ? 'a copy of live files' : `its ${source}`
+    const caveat = stale ? ' from one replica, which may lack the last changes' : ''
+    return `${what}${caveat}, ${bytesText(section.length)} compressed`
+  },
+}
+
+/** Named storage in the place of a service, or among the volumes of one. */
+export function storageSubject(storage: string): string {
+  return `@${storage}`
+}
+
+/** Undefined for a service. */
+export function storageOfSubject(subject: string): string | undefined {
+  return subject.startsWith('@') ? subject.slice(1) : undefined
 }
 
 export function partName(service: string, index?: number): string {

@@ -9,21 +9,29 @@ import { defined } from '../../base/defined.ts'
 import { ignoreRefusal } from '../../cluster/refusals.ts'
 import { unrestoredAdvice } from '../../health/backups.ts'
 import { readAgents } from '../../health/facts.ts'
-import { describeService, instancesOf, listInstances } from '../../submit/client.ts'
-import { homesOf, listNamedStorage } from '../../submit/storage.ts'
-import { sizeText } from '../../terminal/amounts.ts'
+import { describeService, listInstances } from '../../submit/client.ts'
+import { listNamedStorage } from '../../submit/storage.ts'
+import { bytesText, sizeText } from '../../terminal/amounts.ts'
 import { oneLine } from '../../terminal/plain-text.ts'
-import type { ServiceDocument } from '../../workloads/spec.ts'
 import { ownStorage } from '../../workloads/storage.ts'
 import { type Draft, isOwnDiskFull } from '../archive.ts'
 import type { MissingPart, Part } from '../file.ts'
 import { reportToParent } from '../progress.ts'
-import type { SectionWriter } from '../sections.ts'
-import { asksForBackup, type Documents, namedStorageOf } from './coverage.ts'
+import type { Section, SectionWriter } from '../sections.ts'
+import { type Documents, indexesWithData, readJobDocuments } from './coverage.ts'
 import { saveDump } from './dump.ts'
-import { partName, type Sink, type Subject, serviceData } from './part.ts'
+import { frameworkIdsOf } from './origin.ts'
+import {
+  partName,
+  type SavedData,
+  type Sink,
+  type Subject,
+  serviceData,
+  storageOfSubject,
+} from './part.ts'
 import { saveServiceState } from './state.ts'
 import { saveStorage } from './storage.ts'
+import { type Inventory, type Unit, unitsOf } from './units.ts'
 import { markOf } from './unrestored.ts'
 
 /** All parts of a team together may take this many times as long as one part. */
@@ -31,6 +39,8 @@ const timeoutsPerTeam = 4
 /** A part may take this many times the size of its storage, or the minimum. A save has three passes. */
 const sizeFactor = 3
 const sizeLimitMbMin = 1024
+/** For the live copies of one service. More would make backups slow and large without anybody's choice. */
+const liveLimitMb = 10 * 1024
 /** A service can word its own refusal, which then goes into the header and the cluster's health. */
 const reasonLengthMax = 300
 
@@ -38,16 +48,24 @@ export interface DataOptions extends Pick<Subject, 'options' | 'client' | 'signa
   readonly draft: Draft
   /** For each part. */
   readonly timeoutMs: number
+  /** A state without a quorum is read from one replica. */
+  readonly stale: boolean
   wants(name: string): boolean
   note(line: string): void
 }
 
-/** The data of one part. */
-interface Unit extends Pick<Subject, 'service' | 'index'> {
-  readonly document: ServiceDocument
-  readonly storageMb: number
-  /** Why it is left out, although nothing has failed. */
-  readonly excuse: string | undefined
+class TooLarge extends CommandError {
+  constructor({ service, users, ifTooLarge }: Unit, bytes: number) {
+    const storage = storageOfSubject(service)
+    const problem = `its files take ${bytesText(bytes)}, and a backup copies only ${sizeText(liveLimitMb)} unless a document asks for more`
+    const whose = storage === undefined ? service : users?.join(' or ')
+    const command = storage === undefined ? `service save ${service}` : `storage save ${storage}`
+    const advice =
+      ifTooLarge === 'fail'
+        ? `Add a line to the document of ${whose}: backup = "live" copies all files, and backup = "none" leaves them out. For a database, see docs/operate/backup.md.`
+        : `Save them with "meseta ${command} --file FILE".`
+    super('NO_SPACE', problem, advice)
+  }
 }
 
 export async function saveData(
@@ -58,14 +76,17 @@ export async function saveData(
   const parts: Part[] = []
   const missing: MissingPart[] = []
   const spentMsByTeam = new Map<string, number>()
-  for (const unit of await unitsOf(settings, documents)) {
+  const units = unitsOf(await readInventory(settings, documents))
+  const framework_ids = units.length > 0 ? await frameworkIdsOf(settings.client) : []
+  const copies = new Copies(settings)
+  for (const unit of units) {
     const name = partName(unit.service, unit.index)
     if (!wants(name)) continue
     if (unit.excuse !== undefined) {
       missing.push({ name, reason: unit.excuse, failed: false })
       continue
     }
-    const team = roleOfName(unit.service)?.split('/')[0] ?? name
+    const team = roleOfName(storageOfSubject(unit.service) ?? unit.service)?.split('/')[0] ?? name
     const spentMs = spentMsByTeam.get(team) ?? 0
     const startMs = performance.now()
     try {
@@ -73,7 +94,8 @@ export async function saveData(
         throw new Error(`the other services of ${team} have used up its time`)
       note(`saving ${name}`)
       await reportToParent({ type: 'copying', part: name })
-      parts.push({ name, kind: serviceData.kind, content: await saveUnit(unit, settings) })
+      const content = { ...(await copies.save(unit)), framework_ids }
+      parts.push({ name, kind: serviceData.kind, content })
     } catch (error) {
       signal.throwIfAborted()
       const away = isOwnDiskFull(error) ? undefined : await absenceOf(unit, settings, error)
@@ -82,7 +104,11 @@ export async function saveData(
       const cause = isOwnDiskFull(error)
         ? { reason: 'the disk of the backup is full', disk_full: true }
         : { reason }
-      missing.push({ name, ...cause, failed: true })
+      missing.push({
+        name,
+        ...cause,
+        failed: !(error instanceof TooLarge && unit.ifTooLarge === 'leave out'),
+      })
       for (const line of [rest, ...advice.split(/[\r\n]/)].filter(Boolean)) note(`${name}: ${line}`)
     }
     spentMsByTeam.set(team, spentMs + performance.now() - startMs)
@@ -92,12 +118,12 @@ export async function saveData(
 
 /** The cause of a failure, if the host with the data does not answer. Whatever has failed is then a symptom. */
 async function absenceOf(
-  { service, index, document }: Unit,
+  { service, index, source }: Unit,
   { client }: DataOptions,
   error: unknown,
 ): Promise<CommandError | undefined> {
   // A state does without some of its hosts, and the failure of a transfer names the host.
-  if (document.backup?.data !== 'dump') return undefined
+  if (source !== 'dump') return undefined
   if (!['NOT_RUNNING', 'TIMEOUT', 'NO_RESPONDERS'].includes(codeOf(error))) return undefined
   const { agents = [] } = (await readAgents(client.master).catch(ignoreRefusal)) ?? {}
   const instances = (await listInstances(client, service).catch(ignoreRefusal)) ?? []
@@ -125,68 +151,91 @@ export function splitReason(message: string): [reason: string, rest: string] {
   return [reason, others.join('. ')]
 }
 
-async function unitsOf({ client }: DataOptions, documents: Documents): Promise<Unit[]> {
-  const wanted = [...documents].filter(([, document]) => asksForBackup(document))
-  const allNamed = wanted.length === 0 ? [] : await listNamedStorage(client)
-  const units: Unit[] = []
-  for (const [service, document] of wanted) {
-    const own = ownStorage(document)
-    const mounted = namedStorageOf(service, document)
-    const named = allNamed.filter(({ name, location }) => location && mounted.includes(name))
-    const { count, mode, backup } = document
-    const running = (await instancesOf(client, service)).map(({ index }) => index)
-    // Instances that were scaled away keep their volumes, but are no longer a part of the service.
-    const homes = (await homesOf(client, service)).filter(({ index }) =>
-      mode === 'global' ? running.includes(index) : !count || index < count,
-    )
-    const hasNoData = own ? homes.length === 0 : mounted.length > 0 && named.length === 0
-    const isSuspended = count === 0 && backup?.data !== 'storage'
-    const excuse = hasNoData ? 'it has no data yet' : isSuspended ? 'its count is 0' : undefined
-    const sizes = [...Object.values(own ?? {}), ...named.map(({ size }) => size)]
-    const storageMb = sizes.reduce((sum, each) => sum + each, 0)
-    const isShared = own === undefined || backup?.data === 'state' || excuse !== undefined
-    for (const index of isShared ? [undefined] : homes.map((home) => home.index))
-      units.push({ service, index, document, storageMb, excuse })
-  }
-  // A stop may take down other services that share the storage, and their dumps would fail.
-  const rank = ({ document }: Unit) => Number(document.backup?.stop === true)
-  return units.sort((a, b) => rank(a) - rank(b))
+async function readInventory({ client }: DataOptions, services: Documents): Promise<Inventory> {
+  const storage = (await listNamedStorage(client)).filter(({ location }) => location)
+  const jobs = await readJobDocuments(
+    client,
+    storage.flatMap((each) => each.jobs),
+  )
+  const indexes = new Map<string, number[]>()
+  for (const [name, document] of services)
+    if (ownStorage(document)) indexes.set(name, await indexesWithData(client, name, document))
+  return { services, jobs, storage, indexes }
 }
 
-async function saveUnit(
-  { service, index, document: { backup }, storageMb }: Unit,
-  { options, client, signal, draft, timeoutMs }: DataOptions,
-): Promise<object> {
-  const late = new AbortController()
-  const timer = setTimeout(
-    () => late.abort(new Error(`it took longer than the data timeout of ${timeoutMs / 1000} s`)),
-    timeoutMs,
-  )
-  const subject = {
-    options,
-    client,
-    service,
-    index,
-    signal: AbortSignal.any([signal, late.signal]),
+/** Writes the sections of one backup. */
+class Copies {
+  readonly #settings: DataOptions
+  /** By service. */
+  readonly #liveBytes = new Map<string, number>()
+  /** Services that have nothing but the same named storage share one copy. */
+  readonly #shared = new Map<string, Section>()
+
+  constructor(settings: DataOptions) {
+    this.#settings = settings
   }
-  try {
-    await requireRestored(subject)
-    const section = await draft.add(async (writer) => {
-      const sink = limited(writer, Math.max(sizeLimitMbMin, sizeFactor * storageMb))
-      if (backup?.data === 'state') await saveServiceState(subject, sink)
-      else if (backup?.data === 'dump') await saveDump(subject, sink)
-      else await saveStorage(subject, sink, backup?.stop === true)
+
+  async save(unit: Unit): Promise<SavedData> {
+    const { options, client, signal, draft, timeoutMs } = this.#settings
+    const { service, index, source, live, users, storageMb } = unit
+    const late = new AbortController()
+    const timer = setTimeout(
+      () => late.abort(new Error(`it took longer than the data timeout of ${timeoutMs / 1000} s`)),
+      timeoutMs,
+    )
+    const subject = {
+      options,
+      client,
+      service,
+      index,
+      signal: AbortSignal.any([signal, late.signal]),
+    }
+    const key = sharingKeyOf(unit)
+    let stale: true | undefined
+    const write = async (writer: SectionWriter) => {
+      const limitMb = Math.max(
+        sizeLimitMbMin,
+        sizeFactor * Math.max(storageMb, live ? liveLimitMb : 0),
+      )
+      const sink = limited(writer, limitMb)
+      if (source === 'state')
+        stale = (await saveServiceState(subject, sink, this.#settings)) || undefined
+      else if (source === 'dump') await saveDump(subject, sink)
+      else await this.#saveFiles(unit, subject, sink)
       // A restore may have begun during the copy.
       await requireRestored(subject)
-    })
-    return defined({ service, index, source: backup?.data, section })
-  } finally {
-    clearTimeout(timer)
+    }
+    try {
+      await requireRestored(subject)
+      const section = (key && this.#shared.get(key)) || (await draft.add(write))
+      if (key) this.#shared.set(key, section)
+      return defined({ service, index, source, section, live, users, stale })
+    } finally {
+      clearTimeout(timer)
+    }
   }
+
+  #saveFiles(unit: Unit, subject: Subject, sink: Sink): Promise<void> {
+    const { service, live, ifTooLarge = 'save', stops = false } = unit
+    const onBegin = (bytes: number) => {
+      if (ifTooLarge === 'save') return
+      const total = (this.#liveBytes.get(service) ?? 0) + bytes
+      this.#liveBytes.set(service, total)
+      if (total > liveLimitMb * mebibyte) throw new TooLarge(unit, total)
+    }
+    return saveStorage(subject, sink, { stops, only: live?.volumes, onBegin })
+  }
+}
+
+function sharingKeyOf({ service, index, live }: Unit): string | undefined {
+  if (live === undefined || index !== undefined) return undefined
+  const role = roleOfName(storageOfSubject(service) ?? service)
+  return JSON.stringify([role, live.volumes.toSorted()])
 }
 
 /** Copies of empty or partial data would displace the good ones. */
 async function requireRestored(subject: Subject): Promise<void> {
+  if (storageOfSubject(subject.service) !== undefined) return
   const { service } = await describeService(subject.client, subject.service)
   if (markOf(service, subject.index) === undefined) return
   const advice = unrestoredAdvice(service)

@@ -3,24 +3,34 @@
  * (containers/volumes/items.ts), so no file is ever on the backup's disk without encryption.
  */
 import { encode } from '../../../protocol/codec.ts'
-import { shortName } from '../../../protocol/work/names.ts'
+import { qualifyName, shortName } from '../../../protocol/work/names.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { type Item, itemsOf } from '../../containers/volumes/items.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
 import { ownStorage } from '../../workloads/storage.ts'
 import { type Instance, receivePieces, sendPieces } from '../storage/index.ts'
-import { namedStorageOf } from './coverage.ts'
-import type { Frames, Sink, Subject } from './part.ts'
+import { namedStorageOf, stateFolder } from './coverage.ts'
+import { type Frames, type Sink, type Subject, storageOfSubject, storageSubject } from './part.ts'
 
 /** Another server may be saving the same storage. */
 const conflictMs = 300_000
 
-export async function saveStorage(subject: Subject, sink: Sink, stops: boolean): Promise<void> {
-  await receivePieces(
-    { ...instanceOf(subject), conflictMs, unattended: true },
-    stops ? 'save' : 'save_running',
-    (piece) => sink.write(piece),
-  )
+interface Copy {
+  readonly stops: boolean
+  /** Default: all volumes. */
+  readonly only: string[] | undefined
+  /** Gets the size of the files before any is read, and may throw. */
+  onBegin(bytes: number): void
+}
+
+export async function saveStorage(subject: Subject, sink: Sink, copy: Copy): Promise<void> {
+  const { stops, only, onBegin } = copy
+  const instance = { ...instanceOf(subject), only, conflictMs, unattended: true }
+  await receivePieces(instance, stops ? 'save' : 'save_running', (piece, items) => {
+    for (const item of items)
+      if (item.type === 'begin') onBegin(Object.values(item.volumes).reduce((a, b) => a + b, 0))
+    sink.write(piece)
+  })
 }
 
 /** The name that a saved volume has in the service that gets it. */
@@ -31,18 +41,23 @@ interface Target {
   /** The id of the open restore. */
   readonly restore: string | undefined
   readonly rename: Rename | undefined
+  /** The saved volumes to restore. Default: all. */
+  readonly only: readonly string[] | undefined
 }
 
 /** Resolves with notes for the user. */
 export async function restoreStorage(
   subject: Subject,
   frames: Frames,
-  { document, restore, rename }: Target,
+  { document, restore, rename, only }: Target,
 ): Promise<string[]> {
   const sizes = sizesIn(frames)
-  const named = namedStorageOf(subject.service, document).map((name) => `@${shortName(name)}`)
-  const own = [...Object.keys(ownStorage(document) ?? {}), ...named]
-  const { folders, notes } = matchVolumes(Object.keys(sizes), own, rename)
+  const named = namedStorageOf(subject.service, document).map(shortName).map(storageSubject)
+  const files = Object.keys(ownStorage(document) ?? {})
+  const own = [...files.filter((folder) => folder !== stateFolder(document)), ...named]
+  // COMPAT(0.9.0): its schedulers save all volumes of an instance.
+  const saved = Object.keys(sizes).filter((folder) => only?.includes(folder) ?? true)
+  const { folders, notes } = matchVolumes(saved, own, rename)
   const isSame = Object.keys(sizes).every((folder) => folders.get(folder) === folder)
   function* pieces(): Generator<Uint8Array> {
     for (const frame of frames())
@@ -102,12 +117,21 @@ function renameKeys(sizes: Record<string, number>, folders: ReadonlyMap<string, 
   return Object.fromEntries(Array.from(folders, ([from, to]) => [to, sizes[from] ?? 0]))
 }
 
-function sizesIn(frames: Frames): Record<string, number> {
+export function sizesIn(frames: Frames): Record<string, number> {
   for (const frame of frames())
     for (const item of itemsOf(frame)) if (item.type === 'begin') return item.volumes
   throw new CommandError('DAMAGED', 'its data in the file names no volumes')
 }
 
-function instanceOf({ client, service, index = 0, signal }: Subject): Instance {
-  return { client, name: service, index, progress: async () => signal.throwIfAborted() }
+export function instanceOf({
+  client,
+  service,
+  index = 0,
+  signal,
+}: Pick<Subject, 'client' | 'service' | 'index' | 'signal'>): Instance {
+  const storage = storageOfSubject(service)
+  const progress = async () => signal.throwIfAborted()
+  if (storage === undefined) return { client, name: service, index, progress }
+  // Without a role, the name would get the login's role.
+  return { client, name: qualifyName(storage, '*'), index, isNamed: true, progress }
 }

@@ -41,6 +41,8 @@ export interface Instance {
   readonly conflictMs?: number
   /** Nobody would notice a service that stays down after a save, so such a save is refused. */
   readonly unattended?: boolean
+  /** The volumes that a save reads. Default: all. */
+  readonly only?: string[] | undefined
   /** The id of the restore that a stream belongs to. */
   readonly restore?: string | undefined
 }
@@ -218,6 +220,7 @@ async function begin(
     to,
     progress,
     unattended,
+    only,
     restore,
     conflictMs = CONFLICT_MS,
   }: Instance,
@@ -226,7 +229,7 @@ async function begin(
   const named_storage = isNamed || undefined
   const start_transfer = {
     ...start,
-    ...defined({ name, index, named_storage, to, unattended, restore }),
+    ...defined({ name, index, named_storage, to, unattended, only, restore }),
   }
   let attempts = 0
   const mayPass = (error: unknown) => codeOf(error) === 'CONFLICT'

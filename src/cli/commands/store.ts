@@ -8,10 +8,16 @@ import {
   StoreVariable,
 } from '../../../protocol/state.ts'
 import { restoreState, saveState, withSavedFile } from '../../backup/state-copy.ts'
+import { snapshotReader, stateReader } from '../../backup/state-reading.ts'
 import { CommandError, commandError, usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import { withFolderState } from '../../cluster/folder-state.ts'
-import { type ServiceOptions, serviceSetting, withActors } from '../../cluster/service-actors.ts'
+import {
+  type Reach,
+  type ServiceOptions,
+  serviceSetting,
+  withActors,
+} from '../../cluster/service-actors.ts'
 import { findState, type RemoteState } from '../../cluster/states.ts'
 import * as option from '../../settings/option.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
@@ -51,14 +57,14 @@ function withState<T>(
     readonly folder: string
   },
   { env }: Terminal,
-  use: (state: RemoteState) => Promise<T>,
+  use: (state: RemoteState, reach?: Reach) => Promise<T>,
   mayCreate = false,
 ): Promise<T> {
   if (options.folder !== '' && options.service !== '')
     throw usage('--folder and --service name two states: give one of them')
   if (options.folder !== '') return withFolderState(options.folder, mayCreate, use)
   return withActors(options, async (reach) =>
-    use(await findState(reach, options, env.MESETA_SERVICE)),
+    use(await findState(reach, options, env.MESETA_SERVICE), reach),
   )
 }
 
@@ -201,13 +207,23 @@ const save = command({
     ['meseta store save shop.state --service shop', 'the state of a service'],
     ['meseta store save shop.state --folder data', 'the entities of a program that has stopped'],
     ['meseta store save - --service shop | gzip >shop.gz', 'compressed'],
+    ['meseta store save shop.state --service shop --stale', 'after most replicas were lost'],
   ],
   shared: { ...connectionSettings, ...outputSettings },
-  own: stateSettings,
+  own: {
+    ...stateSettings,
+    stale: option.flag('without a quorum, save what the most current replica has'),
+  },
   async run({ options, operands: [file = ''], terminal }) {
     if (file === '-' && terminal.live) throw usage('standard output is a terminal: redirect it')
     const path = file === '-' ? file : outputFile(file)
-    const variables = await withState(options, terminal, (state) => saveState(state, path))
+    const variables = await withState(options, terminal, async (state, reach) => {
+      const choices = { stale: options.stale, note: terminal.note }
+      const reader = reach
+        ? await stateReader(reach, state, options.state, choices)
+        : snapshotReader(state)
+      return saveState(reader, path)
+    })
     const line = `saved ${counted(variables, 'variable')}`
     if (file === '-') terminal.note(line)
     else if (options.output === 'json') terminal.out(renderJson({ file, variables }))

@@ -1,29 +1,14 @@
-/** Services and storage whose data is in no backup. They are warnings, because the cluster works. */
-import {
-  coverageAdvice,
-  type Documents,
-  storageAdvice,
-  storageWithoutService,
-  uncoveredIn,
-} from '../../backup/data/coverage.ts'
-import type { ClusterClient } from '../../cluster/connection.ts'
-import { ignoreRefusal } from '../../cluster/refusals.ts'
-import { listNamedStorage } from '../../submit/storage.ts'
+/** Services whose data no backup can have. They are warnings, because the cluster works. */
+import { coverageAdvice, type Documents, uncoveredIn } from '../../backup/data/coverage.ts'
 import type { Finding } from './finding.ts'
 
-export async function checkBackups(
-  client: ClusterClient,
-  documents: Documents,
-): Promise<Finding[]> {
-  const findings: Finding[] = []
-  const warn = (what: string, next: string) =>
-    findings.push({ check: 'backups', level: 'warn', what, next })
+export function checkCoverage(documents: Documents): Finding[] {
   const uncovered = uncoveredIn(documents).map(({ service, data }) => `${service} (${data})`)
-  if (uncovered.length > 0)
-    warn(`backups do not cover the data of ${uncovered.join(', ')}`, coverageAdvice)
-  const named = await listNamedStorage(client).catch(ignoreRefusal)
-  const storage = storageWithoutService(documents, named ?? [])
-  if (storage.length > 0)
-    warn(`backups do not cover the storage ${storage.join(', ')}`, storageAdvice)
-  return findings
+  if (uncovered.length === 0) return []
+  const what = `backups do not cover the data of ${uncovered.join(', ')}`
+  return [{ check: 'backups', level: 'warn', what, next: coverageAdvice }]
+}
+
+export async function checkBackups(_client: unknown, documents: Documents): Promise<Finding[]> {
+  return checkCoverage(documents)
 }

@@ -159,7 +159,8 @@ export async function store(state: BackupsState, signal: AbortSignal): Promise<v
   signal.throwIfAborted()
   // The record comes first, so that no crash leaves a backup without one.
   if (known === undefined) saveDestination(host, { dir, file_system })
-  const path = await files.add(clock.now(), keep, plan.schedule.periodAfter(clock.now()))
+  // Not a whole period, or a backup that ends a little earlier than yesterday's would replace that.
+  const path = await files.add(clock.now(), keep, plan.schedule.periodAfter(clock.now()) / 2)
   await look(state, signal)
   const { gaps } = plan.found
   if (gaps.length > 0) return log.write('error', `saved ${path}, but ${lackOf(gaps).failure}`)

@@ -18,13 +18,18 @@ export interface Source extends Omit<Subject, 'index'> {
   readonly rename?: Rename | undefined
 }
 
-export function contentsOf({ source, section }: SavedData, from: Source): Contents {
+export function contentsOf({ source, section, live }: SavedData, from: Source): Contents {
   const { descriptor, rename } = from
   const frames = () => readSection(descriptor, section)
   return {
     check: () => checkSection(descriptor, section),
     send: (to, document, restore) =>
-      restoreStorage({ ...from, ...to }, frames, { document, restore, rename }),
+      restoreStorage({ ...from, ...to }, frames, {
+        document,
+        restore,
+        rename,
+        only: live?.volumes,
+      }),
     load: (to, taskId) =>
       (source === 'state' ? restoreServiceState : restoreDump)({ ...from, ...to, taskId }, frames),
     savedSample() {

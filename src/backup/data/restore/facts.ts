@@ -6,7 +6,7 @@ import {
   GetMaintenanceStatus,
 } from '../../../../protocol/operator/index.ts'
 import type { AgentState } from '../../../../protocol/v1/state.ts'
-import type { Unrestored, WorkTask } from '../../../../protocol/work/index.ts'
+import type { Unrestored, WorkStorage, WorkTask } from '../../../../protocol/work/index.ts'
 import { CommandError, codeOf } from '../../../base/command-error.ts'
 import { retry } from '../../../base/time.ts'
 import { agentsOf, idOf } from '../../../cluster/agents.ts'
@@ -18,7 +18,7 @@ import { describeService, listInstances, unlessMissing } from '../../../submit/c
 import { homesOf, type Location, listNamedStorage, locationOf } from '../../../submit/storage.ts'
 import type { ServiceDocument } from '../../../workloads/spec.ts'
 import { ownStorage } from '../../../workloads/storage.ts'
-import { namedStorageOf } from '../coverage.ts'
+import { namedStorageOf, writtenStorageOf } from '../coverage.ts'
 import { markOf } from '../unrestored.ts'
 import type { RestorePorts, Step } from './ports.ts'
 
@@ -89,7 +89,10 @@ export class Survey {
     const isOwn = saved.source !== 'state' && ownStorage(document) !== undefined
     const index = saved.index ?? (isOwn ? 0 : undefined)
     const instances = await listInstances(client, service)
-    const places = await this.placesOf(service, document, index)
+    // Other storage may just have been restored, which says nothing about this part.
+    const places = (await this.placesOf(service, document, index)).filter(
+      (place) => place.state !== 'present' || isInPart(step, document, place),
+    )
     const replicas = replicasOf(step, document)
     const isHeld = await this.#hasQuorum(instances, replicas)
     const mayBeLost = !isHeld && asksReplicas && places.some(({ state }) => state === 'present')
@@ -116,12 +119,17 @@ export class Survey {
   ): Promise<Place[]> {
     const { client } = this.#ports
     const homes = await homesOf(client, service)
-    const all: Located[] = homes.filter((home) => home.index === (index ?? home.index))
+    const own = homes.filter((home) => home.index === (index ?? home.index))
     const mounted = namedStorageOf(service, document)
-    for (const storage of mounted.length > 0 ? await listNamedStorage(client) : []) {
-      const [location, { name, used = false }] = [locationOf(storage), storage]
-      if (location && mounted.includes(name)) all.push({ ...location, storage: name, used })
-    }
+    const named = mounted.length > 0 ? await listNamedStorage(client) : []
+    return this.#withStates([...own, ...locate(named.filter(({ name }) => mounted.includes(name)))])
+  }
+
+  placesOfStorage(all: readonly WorkStorage[]): Promise<Place[]> {
+    return this.#withStates(locate(all))
+  }
+
+  #withStates(all: readonly Located[]): Promise<Place[]> {
     return Promise.all(all.map(async (each) => ({ ...each, state: await this.#stateOf(each) })))
   }
 
@@ -188,6 +196,27 @@ export class Survey {
     this.#answers.set(agent, answer)
     return answer
   }
+}
+
+function locate(all: readonly WorkStorage[]): Located[] {
+  return all.flatMap((storage) => {
+    const location = locationOf(storage)
+    return location ? { ...location, storage: storage.name, used: storage.used } : []
+  })
+}
+
+/** Whether a restore of the part would write there. In doubt, it would. */
+function isInPart(
+  { saved, service }: Step,
+  document: ServiceDocument,
+  { storage }: Place,
+): boolean {
+  if (storage === undefined) return true
+  if (saved.source === 'state') return false
+  if (saved.source === 'storage' && saved.live === undefined) return true
+  // A single volume fits any single volume, also one that it only reads.
+  const written = writtenStorageOf(service, document)
+  return written.includes(storage) || (written.length === 0 && !ownStorage(document))
 }
 
 /** How many instances hold the data of this part together. 0 unless it is a state. */

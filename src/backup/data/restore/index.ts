@@ -21,12 +21,15 @@ import type { Request } from './open-restore.ts'
 import { type Flags, isLost, type Loss, mayReturn, plan, returnedAmong } from './plan.ts'
 import type { RestorePorts, Restorer, Step } from './ports.ts'
 import { ProvisionalVolumes } from './provisional.ts'
+import type { Unchosen } from './unchosen.ts'
 
 export interface DataRestore extends RestorePorts, Flags {
   /** How long a server that fails its health check runs before it gets a dump. Default: by the check. */
   readonly loadAfterMs?: number | undefined
   /** When the backup was saved. */
   readonly savedMs?: number | undefined
+  /** Collects the live copies that are left out. */
+  readonly unchosen?: Unchosen
   /** For the results. */
   out(text: string): void
   /** The part has failed because all its lost data has come back, so a repetition has nothing to do. */
@@ -58,9 +61,12 @@ export async function restoreData(all: readonly Step[], restore: DataRestore): P
 
   // All are decided before any is checked, which may take long, so that the answers of the agents are fresh.
   const survey = new Survey(restore)
-  const due: DueStep[] = []
+  const decided: DueStep[] = []
   for (const step of all)
-    await attempt([step], async () => void due.push(...(await decide(step, survey, restore))))
+    await attempt([step], async () => void decided.push(...(await decide(step, survey, restore))))
+  const due = decided.filter(
+    ({ name, saved, lost }) => !restore.unchosen?.holdsBack(name, saved, lost),
+  )
   for (const step of due)
     await attempt([step], async () => {
       note(`checking ${step.name}`)
@@ -68,11 +74,12 @@ export async function restoreData(all: readonly Step[], restore: DataRestore): P
       if (step.loss !== 'all') return
       // The mark would let a repetition replace a volume that was adopted during the check.
       if (!restore.force && step.unused.length > 0) await refuseReturned([step], restore)
-      await markRestore({ ...restore, ...step }, 'lost', { homes: [...step.lost] })
+      await markLost(step, restore)
     })
 
   // Data that exists is replaced for all instances of a service, or for none. Lost data has nothing to lose.
-  const keyOf = ({ loss, name, service }: DueStep) => (loss === 'all' ? name : service)
+  const keyOf = ({ loss, name, service, saved }: DueStep) =>
+    loss === 'all' ? name : `${saved.source} ${service}`
   const groups = [...Map.groupBy(due.filter(isIntact), keyOf).values()]
   const replace = (steps: readonly DueStep[], volumes?: ProvisionalVolumes) =>
     attempt(steps, async () => {
@@ -90,6 +97,10 @@ export async function restoreData(all: readonly Step[], restore: DataRestore): P
   const ofStorage = groups.filter(([step]) => step?.saved.source === 'storage')
   const others = groups.filter((steps) => !ofStorage.includes(steps))
   for (const steps of ofStorage) await replace(steps)
+  // The restore of a service's files has also ended the mark on its state.
+  for (const step of others.flat().filter(({ loss }) => loss === 'all'))
+    if (ofStorage.some(([each]) => each?.service === step.service))
+      await attempt([step], () => markLost(step, restore))
   const loads = others.map((steps) => {
     const { service } = steps[0] as DueStep
     return { steps, volumes: new ProvisionalVolumes({ ...restore, service }, lostIn(steps)) }
@@ -125,13 +136,19 @@ export async function undoRestore(
   })
 }
 
+function markLost(step: DueStep, restore: DataRestore): Promise<void> {
+  return markRestore({ ...restore, ...step }, 'lost', { homes: [...step.lost] })
+}
+
 /** Resolves with the step if it is due. */
 async function decide(step: Step, survey: Survey, restore: DataRestore): Promise<DueStep[]> {
   const facts = await survey.factsOf(step, !restore.force && !restore.isNew)
   const decision = plan(step, facts, restore, restore.clock.now())
   if (decision.to === 'refuse') throw decision.error
   if (decision.to === 'leave out') restore.out(`left out ${step.name}: ${decision.reason}\n`)
-  if (decision.to === 'leave out' || facts === undefined) return []
+  if (decision.to === 'await choice')
+    restore.unchosen?.add(step.name, step.saved, facts?.places ?? [])
+  if (decision.to !== 'restore' || facts === undefined) return []
   const { index, places, unfinished, unused = [] } = facts
   const earlier = returnedAmong(places, unfinished?.homes) ? [] : (unfinished?.homes ?? [])
   const lost = [...new Set([...earlier, ...places.filter(isLost).map(({ id }) => id)])]

@@ -7,6 +7,7 @@
  */
 import { CommandError } from '../../../base/command-error.ts'
 import { usesStorage } from '../../../workloads/storage.ts'
+import type { SavedData } from '../part.ts'
 import { type Facts, type Place, replicasOf } from './facts.ts'
 import type { Step } from './ports.ts'
 
@@ -27,18 +28,56 @@ export type Loss = 'none' | 'some' | 'all'
 export type Decision =
   | { readonly to: 'leave out'; readonly reason: string }
   | { readonly to: 'refuse'; readonly error: CommandError }
+  /** Its data is lost, but the backup has a live copy, which the user must name. */
+  | { readonly to: 'await choice' }
   | { readonly to: 'restore'; readonly loss: Loss }
 
 type Part = Pick<Step, 'service' | 'saved'>
 
 /** @param facts undefined if there is no such service */
 export function plan(part: Part, facts: Facts | undefined, flags: Flags, nowMs: number): Decision {
+  return unlessUnchosen(planService(part, facts, flags, nowMs), part.saved, flags)
+}
+
+/**
+ * For named storage that is a part of its own.
+ * @param places undefined if there is no such storage
+ */
+export function planStorage(
+  saved: SavedData,
+  places: readonly Place[] | undefined,
+  flags: Flags,
+): Decision {
+  const { service: subject } = saved
+  if (places === undefined) {
+    const advice = `To bring it back, apply a document that mounts it, and add: ${subject}`
+    if (!flags.areNamed) return leaveOut(`the storage was removed. ${advice}`)
+    return { to: 'refuse', error: new CommandError('NOT_FOUND', 'the storage was removed', advice) }
+  }
+  const error = mayReturn(subject, places, flags.force)
+  if (error !== undefined) return { to: 'refuse', error }
+  const kept = places.find((place) => !isLost(place))
+  if (kept === undefined) return unlessUnchosen({ to: 'restore', loss: 'all' }, saved, flags)
+  if (flags.force) return { to: 'restore', loss: 'none' }
+  if (kept.state === 'silent') return { to: 'refuse', error: silenceOf(kept) }
+  return leaveOut(`it has data on ${kept.hostname}. ${toReplaceBy(subject)}`)
+}
+
+function unlessUnchosen(decision: Decision, { live }: SavedData, { areNamed }: Flags): Decision {
+  return decision.to === 'restore' && live && !areNamed ? { to: 'await choice' } : decision
+}
+
+function toReplaceBy(operand: string): string {
+  return `Its data may be newer than the backup. To replace it, add: ${operand} --force`
+}
+
+function planService(part: Part, facts: Facts | undefined, flags: Flags, nowMs: number): Decision {
   const { service, saved } = part
   const { force, isNew } = flags
   if (facts === undefined) return withoutService(service, flags)
   const { places, quorum } = facts
   const unfinished = returnedAmong(places, facts.unfinished?.homes) ? undefined : facts.unfinished
-  const toReplace = `Its data may be newer than the backup. To replace it, add: ${saved.service} --force`
+  const toReplace = toReplaceBy(saved.service)
   // Then a replica that is away or lost does not call for a restore of the state.
   if (!force && !isNew && unfinished === undefined && quorum === 'held')
     return leaveOut(`most replicas of its state run. ${toReplace}`)
@@ -55,7 +94,12 @@ export function plan(part: Part, facts: Facts | undefined, flags: Flags, nowMs: 
   if (silent !== undefined) return { to: 'refuse', error: silenceOf(silent) }
   const reason = `${kept}. ${toReplace}`
   if (hasLostQuorum(part, facts))
-    return refuse(`its state has lost most of its replicas, and cannot answer, but ${reason}`)
+    return refuse(
+      `its state has lost most of its replicas, and cannot answer, but ${reason}`,
+      saved.stale
+        ? ''
+        : 'To keep that data, restore the file of "meseta backup save FILE --stale".',
+    )
   if (unfinished !== undefined) return refuse(`an earlier restore has not finished, but ${reason}`)
   return leaveOut(reason)
 }
@@ -144,6 +188,6 @@ function leaveOut(reason: string): Decision {
   return { to: 'leave out', reason }
 }
 
-function refuse(problem: string): Decision {
-  return { to: 'refuse', error: new CommandError('CONFLICT', problem) }
+function refuse(problem: string, advice = ''): Decision {
+  return { to: 'refuse', error: new CommandError('CONFLICT', problem, advice) }
 }

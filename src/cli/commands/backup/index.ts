@@ -57,13 +57,13 @@ const save = command({
   about:
     'The cluster keeps working meanwhile. Only its owner can read the file; "-" means standard output. ' +
     'A backup with the keys of the cluster needs --passphrase-file or --unencrypted. ' +
-    'It has the data of the services whose documents ask for that, and names the others. If some of that data cannot be saved, it saves the rest and exits with 1. ' +
+    'It has the data of services and jobs, unless their documents say backup = "none". If some of that data cannot be saved, it saves the rest and exits with 1. ' +
     'For regular backups, set dir and passphrase_file under [backup.schedule] in the settings of a server.',
   examples: [
     ['meseta backup save cluster.backup --passphrase-file passphrase', 'an encrypted backup'],
     [
       'meseta backup save last.backup --stale --unencrypted',
-      'after a majority of the servers was lost',
+      'after most servers, or most replicas of a state, were lost',
     ],
   ],
   shared: connectionSettings,
@@ -74,7 +74,7 @@ const save = command({
       default: false,
     }),
     stale: Type.Boolean({
-      description: 'without a quorum, save what the remaining replicas have',
+      description: 'without a quorum, save what the most current replica has',
       default: false,
     }),
     ...selectionSettings,
@@ -103,9 +103,9 @@ const save = command({
     if (file !== '-')
       terminal.out(`saved to ${file}\n${renderFacts(contents.parts.map(factOf), terminal)}`)
     for (const line of gapsOf(contents)) terminal.note(line)
-    // Without a leading scheduler, nobody knows whether any service asks for a backup.
+    // With --stale, the user expects that no scheduler leads.
     const failed = (contents.missing ?? []).filter(
-      (each) => each.failed && each.name !== serviceData.kind,
+      (each) => each.failed && !(stale && each.name === serviceData.kind),
     )
     if (failed.length > 0)
       throw new CommandError(

@@ -3,18 +3,22 @@ import Type from 'typebox'
 import { DiscardReplacedData } from '../../../../protocol/work/index.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { restoreAs } from '../../../backup/data/copy-service.ts'
-import { partName, type SavedData, standsFor } from '../../../backup/data/part.ts'
+import { frameworkIdsOf, isOfOtherCluster } from '../../../backup/data/origin.ts'
+import { type SavedData, storageOfSubject } from '../../../backup/data/part.ts'
 import { restoreParts } from '../../../backup/data/restore/from-file.ts'
 import { undoRestore } from '../../../backup/data/restore/index.ts'
+import { Unchosen } from '../../../backup/data/restore/unchosen.ts'
+import { partsNamed } from '../../../backup/data/selection.ts'
 import { markRestore, unfinishedRestore } from '../../../backup/data/unrestored.ts'
-import { isData, selector, withBackup } from '../../../backup/index.ts'
+import type { Contents, Part } from '../../../backup/file.ts'
+import { isData, withBackup } from '../../../backup/index.ts'
 import { gapsOf } from '../../../backup/report.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import { untilStopped } from '../../../base/signals.ts'
-import { withCluster } from '../../../cluster/connection.ts'
+import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { namesIn } from '../../../cluster/ids.ts'
 import * as option from '../../../settings/option.ts'
-import { connectionSettings } from '../../../settings/shared-settings.ts'
+import { confirmed, connectionSettings, yesSetting } from '../../../settings/shared-settings.ts'
 import { callScheduler, describeService } from '../../../submit/client.ts'
 import { exactWorkload } from '../../../submit/names.ts'
 import { command } from '../../options/command.ts'
@@ -26,7 +30,7 @@ const restoreDataCommand = command({
   operands: '<file> [services...]',
   summary: 'Give services the data that they have lost, or take them back to a backup.',
   about:
-    'Data is lost if its agent is marked as gone. Data that still exists stays, unless you name its service and add --force. ' +
+    'Data is lost if its agent is marked as gone. A copy of live files is restored only if you name its service, its job or its named storage. Data that still exists stays, unless you name its service and add --force. ' +
     'Its instances then stop briefly, and their data is set aside. If the restore fails or is interrupted, the service gets that data back. After a success, "backup undo" does that, for up to three restores. ' +
     'A service that has lost its state or its database loads it on provisional volumes, so keep its clients away until the command has ended. If that fails, or the lost host returns, the service goes back to its former volumes.',
   examples: [
@@ -34,7 +38,7 @@ const restoreDataCommand = command({
     ['meseta backup restore-data cluster.backup shop/db --force', 'take one service back'],
     ['meseta backup restore-data cluster.backup shop/db --as db-copy', 'beside the live one'],
   ],
-  shared: connectionSettings,
+  shared: { ...connectionSettings, ...yesSetting },
   own: {
     ...passphraseSetting,
     force: Type.Boolean({ description: 'replace the data of the named services', default: false }),
@@ -47,30 +51,34 @@ const restoreDataCommand = command({
   },
   run({ options, operands: [file = '', ...services], terminal }) {
     const { force, passphrase_file, as } = options
-    const only = namesIn(services).map((name) => partName(name.replace(/^data:(?!\d+$)/, '')))
+    const only = namesIn(services)
     if (force && only.length === 0) throw usage('--force: name the services whose data it replaces')
     if (as !== '' && only.length !== 1) throw usage('--as: name one service of the backup')
     return withBackup(file, passphrase_file, async (backup, descriptor) => {
       for (const line of gapsOf(backup)) terminal.note(line)
       const all = backup.parts.filter(isData)
-      const unknown = only.find((each) => !all.some(({ name }) => standsFor(each, name)))
+      const unknown = only.find((each) => partsNamed(all, each).length === 0)
       if (unknown !== undefined)
         throw new CommandError(
           'NOT_FOUND',
-          `the backup has no data of ${unknown.slice('data:'.length)}`,
+          `the backup has no data of ${unknown}`,
           `"meseta backup show ${file}" lists its parts. Give a service's name with its role.`,
         )
       if (all.length === 0) return terminal.out('The backup has no data of services.\n')
-      const parts = all.filter(({ name }) => selector({ only })(name))
+      const named = only.flatMap((each) => partsNamed(all, each))
+      const parts = only.length === 0 ? all : all.filter((part) => named.includes(part))
+      const unchosen = new Unchosen(terminal.out)
       const returned = new Set<string>()
       const onReturned = (part: string) => void returned.add(part)
       const failed = await withCluster(options, (client) =>
         untilStopped(async (signal) => {
+          const risks = await risksOf(client, backup, parts, options)
+          if (risks.length > 0) confirmed(options, risks.join(', and '))
           const savedMs = Date.parse(backup.saved)
           const areNamed = only.length > 0
           const flags = { force, areNamed, loadAfterMs: options.load_after_ms || undefined }
           const restore = { client, terminal, options, signal, descriptor, savedMs, ...flags }
-          if (as === '') return restoreParts(parts, { ...restore, onReturned })
+          if (as === '') return restoreParts(parts, { ...restore, onReturned, unchosen })
           const { service, failed } = await restoreAs(as, backup, parts, restore)
           terminal.note(
             `When you no longer need ${service}: meseta service rm ${service} && meseta service wipe ${service} --yes`,
@@ -78,6 +86,10 @@ const restoreDataCommand = command({
           return failed
         }),
       )
+      if (unchosen.names.size > 0)
+        terminal.note(
+          `warning: some lost data is not restored yet. Its files were copied while they were in use, so check a database afterwards. To restore it, repeat the command with: ${[...unchosen.names].join(' ')}`,
+        )
       if (failed.length === 0) return
       const toRepeat = failed.filter(({ name }) => !returned.has(name))
       const names = new Set(toRepeat.map(({ content }) => (content as SavedData).service))
@@ -93,6 +105,33 @@ const restoreDataCommand = command({
     })
   },
 })
+
+/** What the user must confirm. A new copy of a service replaces nothing. */
+async function risksOf(
+  client: ClusterClient,
+  backup: Contents,
+  parts: readonly Part[],
+  {
+    cluster,
+    force,
+    as,
+  }: { readonly cluster: string; readonly force: boolean; readonly as: string },
+): Promise<string[]> {
+  if (as !== '' && !force) return []
+  const risks: string[] = []
+  if (isOfOtherCluster(backup, cluster, await frameworkIdsOf(client))) {
+    const name = backup.cluster === cluster ? 'with the same name' : `called ${backup.cluster}`
+    risks.push(`the backup is of another cluster ${name}, and its data would become this one's`)
+  }
+  const storage = parts.flatMap(
+    ({ content }) => storageOfSubject((content as SavedData).service) ?? [],
+  )
+  if (force && as === '' && storage.length > 0)
+    risks.push(
+      `this deletes the present data of the storage ${storage.join(', ')}, without an undo`,
+    )
+  return risks
+}
 
 const undo = command({
   name: 'undo',
