@@ -170,7 +170,7 @@ function moveCommand({ operands, help, find }: Subject) {
     name: 'move',
     operands,
     ...help.move,
-    shared: roleSetting,
+    shared: { ...roleSetting, ...yesSetting },
     own: {
       to: option.text('the host that gets the data (default: the scheduler chooses)', 'HOST'),
     },
@@ -179,8 +179,9 @@ function moveCommand({ operands, help, find }: Subject) {
       for (const name of new Set([...(instance.isNamed ? [] : [instance.name]), ...sharers])) {
         const found = await describeService(client, name).catch(() => undefined)
         if (found?.service.replaced !== undefined)
-          terminal.note(
-            `warning: the data that a restore of ${name} has replaced does not move along, so "meseta backup undo" cannot bring it back afterwards. Ctrl-C cancels the move`,
+          confirmed(
+            options,
+            `this deletes the data that a restore of ${name} has replaced, so "meseta backup undo" cannot bring it back`,
           )
       }
       const agent = await agentIdFor(client, options.to)
