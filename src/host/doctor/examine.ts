@@ -42,7 +42,7 @@ import { Host } from '../files/host.ts'
 import { isLost, lostError } from '../files/loss.ts'
 import { checkNetwork } from '../firewall/check.ts'
 import { authorityOf, checkAuthority, renewDays } from './authority.ts'
-import { checkBackups } from './backups.ts'
+import { checkCoverage } from './backups.ts'
 import { checkBrokers } from './brokers.ts'
 import { tryHost } from './checks.ts'
 import { checkDaemon } from './daemon.ts'
@@ -277,7 +277,7 @@ async function* checkCluster(
   yield* healthFindings(judge(facts), facts)
   if (services) yield* checkServices(services)
   if (work.scheduler === 'up') yield* checkFormerDefaults(work.services, work.jobs)
-  if (documents) yield* await checkBackups(client, documents)
+  if (documents) yield* checkCoverage(documents)
   // The broker logs each refusal as an error.
   const nodes = mayAskNodes ? await briefNodesOf(client) : []
   const confined = services && documents ? await confinedNodes(options, services, documents) : []

@@ -5,6 +5,7 @@ import type { ServiceState, workServiceCalls } from '../../../../protocol/work/i
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { entries } from '../../../../src/runtime/paging/index.ts'
+import { isBackedUp } from '../../../../src/workloads/backup.ts'
 import { imagesOf, pullPolicyOf } from '../../../../src/workloads/images.ts'
 import { shadowedClaims } from '../../../../src/workloads/route-claims.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
@@ -382,7 +383,7 @@ function stateOf(
   return {
     ...own,
     ...describeFormerDefaults(workload),
-    ...((workload.document.document.backup?.data ?? 'none') !== 'none' && { has_backup: true }),
+    ...(isBackedUp(workload.document.document) && { has_backup: true }),
     ...(unused_volumes.length > 0 && { unused_volumes }),
     ...explained([...(own.reasons ?? []), restoring]),
     ...restoreStateOf(state.data, name, unrestored, isListed),
