@@ -256,6 +256,8 @@ interface Stream extends Omit<OutputOptions, 'follow'> {
   readonly taskId?: string | undefined
   /** Whether a missing file is an error once the task has ended. */
   readonly mustExist?: boolean
+  /** Called if a rotation has removed output before it was read. */
+  readonly onLoss?: () => void
 }
 
 /** Prints standard output and standard error of a sandbox to our own, until the task has ended. */
@@ -280,7 +282,18 @@ const renameWarning =
 async function printStream(
   client: ClusterClient,
   { agentId, path: sandbox }: Sandbox,
-  { stderr, tail, sinceMs = 0, untilMs, timestamps, ended, prefix, taskId, mustExist }: Stream,
+  {
+    stderr,
+    tail,
+    sinceMs = 0,
+    untilMs,
+    timestamps,
+    ended,
+    prefix,
+    taskId,
+    mustExist,
+    onLoss,
+  }: Stream,
   { out, note }: Printer,
 ): Promise<void> {
   const path = `${sandbox}/${stderr ? 'stderr' : 'stdout'}`
@@ -320,7 +333,11 @@ async function printStream(
     hasExplained = true
     note(renameWarning)
   }
-  await followFile({ ...file, offset, write, ended, warn: note }).finally(
+  const warn = (text: string) => {
+    note(text)
+    onLoss?.()
+  }
+  await followFile({ ...file, offset, write, ended, warn }).finally(
     () => lines && out(lines.rest()),
   )
 }

@@ -85,7 +85,7 @@ export async function follow(run: FollowRun): Promise<number> {
     if (why === undefined) {
       const hint = wasNotFound(all) && !run.options.shell ? hintFor(run.operands) : undefined
       if (hint !== undefined) terminal.note(`  ${hint}`)
-      return exitCodeOf(main)
+      return exitCodeOf(main) || (outputs.isComplete ? exitCodes.ok : exitCodes.failure)
     }
     noteSurvivors(all, terminal)
     return why === 'timeout' ? exitCodes.timeout : exitCodes.interrupted

@@ -14,6 +14,7 @@ export class Outputs {
   readonly #ofGroup = new Map<TaskProgress, Promise<void>>()
   #ofSingle: Promise<void> | undefined
   #typing: Typing | undefined
+  #isComplete = true
 
   constructor(run: FollowRun, frameworkId: () => string) {
     this.#run = run
@@ -47,6 +48,11 @@ export class Outputs {
     await Promise.all(this.#ofGroup.values())
   }
 
+  /** False if the agent has rotated some of it away before it was printed. */
+  get isComplete(): boolean {
+    return this.#isComplete
+  }
+
   stop(): void {
     this.#typing?.stop()
   }
@@ -62,7 +68,10 @@ export class Outputs {
       task_id: { value: taskId },
     })
     const inGroup = name !== undefined && { taskId, prefix: `${oneLine(name)} | ` }
-    const stream = { tail: -1, ended: () => task.done, ...inGroup }
+    const onLoss = () => {
+      this.#isComplete = false
+    }
+    const stream = { tail: -1, ended: () => task.done, onLoss, ...inGroup }
     return printStreams(client, { agentId: task.agentId ?? '', path }, stream, terminal)
   }
 }
