@@ -53,6 +53,7 @@ export const listed: Readonly<Record<string, Rule>> = {
   ),
   '`/dev/shm`': only(/\/(?!tmpfs$)/, has(/^size \/dev\/shm /)),
   swap: only(/limits$/, has(/^limit swap = (67108864|0)$/)),
+  '`oom_score_adj`': has(/^\/proc\/self\/oom_score_adj = 1000$/),
   'a device as a volume': only(/device-volume/, has(/^read device \/mnt\/disk /)),
   'modes of devices': any(
     only(/device-read/, has(/^device \/dev\/given = 604[04]0 /)),
