@@ -85,6 +85,8 @@ interface State {
   network: Promise<void> | undefined
   /** It accepts no more tasks. */
   isEnding: boolean
+  /** Set once it is told to shut down: when the last grace period must end (monotonic). */
+  endMs?: number
   /** By task id. */
   readonly members: Map<string, Member>
 }
@@ -120,10 +122,13 @@ const behaviour = table<State, typeof messages, GroupArgs>({
       const member = state.members.get(taken.task_id.value)
       if (member?.at !== undefined) cx.send(member.at.pid, StatusTaken, taken)
     },
-    END_EXECUTOR(state, order, cx) {
+    END_EXECUTOR(state, { max_grace_ms = Infinity }, cx) {
+      state.endMs = Math.min(cx.monotonic() + max_grace_ms, state.endMs ?? Infinity)
       for (const member of state.members.values()) {
-        if (member.at === undefined) member.kill ??= {}
-        else cx.send(member.at.pid, EndExecutor, order)
+        const { at, order, task } = member
+        // A sidecar outlasts the main task, unless there is no time.
+        const mustWait = order?.isKilled(task.task_id.value) === false && max_grace_ms > 0
+        if (at === undefined || !mustWait) shutDown(member, state.endMs, cx)
       }
       for (const { order } of [...state.members.values()]) follow(state, order?.end() ?? [], cx)
       endIfEmpty(state, cx)
@@ -237,6 +242,7 @@ function follow(state: State, steps: readonly Step[], cx: Context): void {
     const member = state.members.get(step.id) as Member
     if (step.type === 'report') report(state, member, completed(member, step.status, cx), cx)
     else if (step.type === 'start') begin(state, member, cx)
+    else if (state.endMs !== undefined) shutDown(member, state.endMs, cx)
     else if (member.deadlineMs === undefined) kill(member, {}, cx)
     else {
       const nanoseconds = Math.round(Math.max(0, member.deadlineMs - cx.monotonic()) * 1e6)
@@ -321,6 +327,13 @@ function onKill(state: State, member: Member, policy: KillPolicy, cx: Context): 
   if (graceMs !== undefined)
     member.deadlineMs = Math.min(cx.monotonic() + graceMs, member.deadlineMs ?? Infinity)
   follow(state, order.end(), cx)
+}
+
+/** With its own grace period, as far as the time allows. */
+function shutDown(member: Member, endMs: number, cx: Context): void {
+  const leftMs = Math.max(0, Math.min(endMs, member.deadlineMs ?? Infinity) - cx.monotonic())
+  if (member.at === undefined) member.kill ??= {}
+  else cx.send(member.at.pid, EndExecutor, leftMs === Infinity ? {} : { max_grace_ms: leftMs })
 }
 
 function kill(member: Member, kill_policy: KillPolicy, cx: Context): void {

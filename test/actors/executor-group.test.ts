@@ -39,6 +39,22 @@ test('each member runs in its own sandbox, and reports its container', async () 
   await lab.world.stop()
 })
 
+test('at a shutdown, a sidecar runs until the main task has had its grace', async () => {
+  const lab = await AgentLab.start()
+  const isMain = ({ args }: { readonly args: readonly string[] }) => args.join().endsWith('main')
+  lab.world.ports('a').processes.script(isMain, { onTerminate: { afterMs: 8000, exitCode: 0 } })
+  const tasks = [forever('proxy', { lifecycle: { type: 'SIDECAR' } }), forever('main')]
+  await lab.run(tasks, { executor, group: true })
+  await lab.world.advance(1000)
+  const { executor_id } = executor
+  lab.master.send(lab.node, ShutdownExecutor, { epoch: 1, framework_id, executor_id })
+  await lab.world.advance(7000)
+  assert.is(lab.alive.length, 2)
+  await lab.world.advance(2000)
+  assert.equal(lab.alive, [])
+  await lab.world.stop()
+})
+
 test('a failed member ends its group, but not other groups', async () => {
   const lab = await start(forever('a'), forever('b'))
   await lab.run([forever('c')], { executor, group: true, launch_executor: false })
