@@ -47,7 +47,13 @@ import {
   retryMs,
 } from './record.ts'
 import { type Program, recordedOutput, spawnOptions } from './spawn.ts'
-import { stopInImage, stopShellInDocker, stopSignalOf, withStopSignal } from './stop.ts'
+import {
+  stopInImage,
+  stopShellInDocker,
+  stopSignalOf,
+  stopUnderOldLauncher,
+  withStopSignal,
+} from './stop.ts'
 import { fillStorage } from './storage.ts'
 import { requireUser } from './user.ts'
 
@@ -68,6 +74,8 @@ export interface Container {
   pid: number | undefined
   /** The command's process group, once it is known. */
   group: number | undefined
+  /** COMPAT(0.9.0): an earlier agent has started it. */
+  isAdopted?: boolean
   /** It was asked to end, so it lasts as long as any of its processes. */
   isStopping: boolean
   ended: boolean
@@ -234,6 +242,7 @@ export function recover(
       const { found, plan, networks, usage } = outcome.value
       container.plan = plan
       container.networks = networks
+      container.isAdopted = true
       const over = (status: ExitStatus, failure?: string) =>
         end(container, { status, failure, usage }, cx, events)
       if (found === 'NEVER_STARTED') over(undefined, failure)
@@ -295,11 +304,16 @@ export function stop(container: Container, info: ContainerInfo | undefined, cx: 
     )
     return
   }
-  if (info?.mesos?.image === undefined || container.ended) {
+  const plainly = () =>
     signal(container, wanted === undefined ? 'SIGTERM' : stopSignalOf(wanted), cx)
-    return
-  }
-  stopImage(container, cx, retriesMax)
+  if (info?.mesos?.image !== undefined) stopImage(container, cx, retriesMax)
+  // COMPAT(0.9.0): its launcher may still run the command.
+  else if (container.isAdopted && cx.ports.processes.endChildren !== undefined)
+    cx.job(
+      () => stopUnderOldLauncher(container.run, stopSignalOf(wanted), cx.ports),
+      (outcome) => (outcome.ok && outcome.value ? undefined : plainly()),
+    )
+  else plainly()
 }
 
 function stopImage(container: Container, cx: Context, retries: number): void {

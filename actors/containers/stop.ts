@@ -6,8 +6,10 @@ import { signalNumber } from '../../src/containers/signals.ts'
 import { type Disk, type Ports, processSignals } from '../../src/runtime/index.ts'
 import { dockerState } from './launchers/docker.ts'
 import { type ContainerPaths, setupPath } from './paths.ts'
-import { readText, writeText } from './record.ts'
+import { pause, readFirst, readText, writeText } from './record.ts'
 import type { Program } from './spawn.ts'
+
+const suspendLooksMax = 25
 
 export interface StopRequest {
   readonly signal: number
@@ -83,6 +85,21 @@ export async function stopShellInDocker(run: ContainerPaths, ports: Ports): Prom
 }
 
 /**
+ * COMPAT(0.9.0): its launcher kills all that is left when the command ends, as the kernel does after
+ * process 1. Its commands lack the score that today's get. False if nothing was signalled.
+ */
+export async function stopUnderOldLauncher(
+  run: ContainerPaths,
+  signal: number,
+  ports: Ports,
+): Promise<boolean> {
+  const first = await readFirst(run, ports)
+  if (first === undefined) return false
+  const score = await readText(`/proc/${first.pid}/oom_score_adj`, ports)
+  return Number(score) !== 1000 && stopShell(first.pid, signal, ports)
+}
+
+/**
  * The end of process 1 kills all others, and a shell ends as soon as a script below it does. So the shell
  * is suspended until they have ended. False if the process is no shell, or its script handles the signal.
  */
@@ -95,6 +112,9 @@ async function stopShell(pid: number, signal: number, ports: Ports): Promise<boo
   const hasOnlyOurTrap = script.startsWith(endingOn(signal, '')) && script.lastIndexOf('trap') === 0
   if (isHandled && !hasOnlyOurTrap) return false
   processes.kill(pid, 'SIGSTOP', false)
+  // A signal that ends it would overtake the first one.
+  for (let looks = 0; looks < suspendLooksMax && (await isActive(pid, ports)); looks++)
+    await pause(ports)
   processes.kill(pid, signal, true)
   await processes.endChildren(pid, signal)
   // Without a handler it would go on with its next command.
@@ -102,9 +122,17 @@ async function stopShell(pid: number, signal: number, ports: Ports): Promise<boo
   return true
 }
 
+async function isActive(pid: number, ports: Ports): Promise<boolean> {
+  return /^State:\s*[RSD]/m.test(await statusOf(pid, ports))
+}
+
+function statusOf(pid: number, ports: Ports): Promise<string> {
+  return readText(`/proc/${pid}/status`, ports).catch(() => '')
+}
+
 /** False if the process has ended. */
 export async function hasHandler(pid: number, signal: number, ports: Ports): Promise<boolean> {
-  const status = await readText(`/proc/${pid}/status`, ports).catch(() => '')
+  const status = await statusOf(pid, ports)
   const [, caught = '0'] = /^SigCgt:\s*(\w+)/m.exec(status) ?? []
   return ((BigInt(`0x${caught}`) >> BigInt(signal - 1)) & 1n) === 1n
 }

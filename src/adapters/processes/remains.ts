@@ -53,7 +53,11 @@ export async function endChildren(
   const told = new Set<number>()
   while (!closed.aborted) {
     await sleep(clock, remainsPollMs)
-    const children = [...running()].filter(([, { parent }]) => parent === pid)
+    // Unless it is process 1, the orphans in its group have another parent.
+    const children = [...running()].filter(
+      ([each, { parent, processGroup }]) =>
+        parent === pid || (processGroup === pid && each !== pid),
+    )
     if (children.length === 0) return
     signalOutside(pid, children, signal, told)
   }
