@@ -50,7 +50,8 @@ export async function runDaemon(host: Host, log: Log, hangTimeoutMs: number): Pr
   // The socket comes first, because it keeps a second daemon from starting.
   const closeControl = await openControl(host, log, started.promise, stopping.signal)
   if (closeControl === undefined) return
-  const notePid = () => unlessFull(() => rewrite(host.path('daemon.pid'), `${process.pid}\n`))
+  const notePid = () =>
+    unlessFull(() => rewrite(host.path('daemon.pid'), `${process.pid}\n`, 0o600))
   notePid()
 
   let status = 'starting'
