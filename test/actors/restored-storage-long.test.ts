@@ -42,7 +42,7 @@ async function startChanged({ before, after, from, forget }: Change, others?: ob
   const cluster = await start()
   const { w, tasks, save } = cluster
   const run = async (work: object) => {
-    await w.apply(work)
+    await w.apply(work, { leave_storage: true })
     await w.reaches('db', 'running')
   }
   const inUse = async () =>

@@ -71,6 +71,8 @@ test('a broken version costs a group one member, also when the scheduler restart
   await w.crash('s1')
   await w.boot('s1')
   await w.until(async () => (await w.call({ type: 'GET_SERVICES' })) !== undefined)
+  await w.reaches('db', 'paused')
+  await w.call({ type: 'REVERT_SERVICE', revert_service: { name: 'db' } })
   await w.reaches('db', 'running')
   assert.equal([group, (await w.service('db')).version], [{ fewest: 2, stopped: 2 }, 1])
   await w.stop()

@@ -101,7 +101,7 @@ const updates = {
 for (const [what, [before, after]] of Object.entries(updates))
   test(`it waits for the old version of a service that ${what}`, async () => {
     const { w, finish } = await start(before)
-    await w.apply({ service: after })
+    await w.apply({ service: after }, { leave_storage: true })
     await finish('b', 'a')
   })
 

@@ -20,7 +20,7 @@ const files = ['docs', 'protocol', 'src', 'actors', 'test', 'benchmarks', 'examp
   .map((path) => ({ path, text: read(path) }))
 
 /** The changelog, the stored formats and the migrations. */
-const aboutHistory = /^docs\/(CHANGELOG|internals\/formats)\.md$|\/migration\.ts$/
+const aboutHistory = /^docs\/(CHANGELOG|internals\/formats)\.md$|\/migration(\.ts$|\/)/
 
 /** The lines of a page, or the comments of a program. */
 function proseOf({ path, text }): string[] {

@@ -50,12 +50,14 @@ const contents = ({ runs }) =>
   runs.map((run) => [run.state, run.document, run.env, [...tasksOf(run, run.elements.count)]])
 
 test('large runs, their documents and their variables come back as they were', () => {
-  const lab = new JobLab().apply({ j: { count: 300, parallelism: 100, command: 'old' } })
+  const lab = new JobLab().apply({
+    j: { count: 300, parallelism: 100, command: 'old', user: 'app' },
+  })
   const disk = new Disk()
   disk.write(lab.start('j', { env: { LONG: 'x'.repeat(5000) } }).job('j'))
   lab
     .start('j')
-    .apply({ j: { command: 'new' } })
+    .apply({ j: { command: 'new', user: 'app' } })
     .start('j')
   disk.write(lab.end('j', 1, 'failed', 70).end('j', 1, 'finished', 3).job('j'))
   lab.run('j', 1).members[5].state = 'running'
