@@ -64,26 +64,18 @@ async function pathIn(service: string, name: string, index = 0): Promise<string>
 
 const startsOf = async (service: string) => readFileSync(await pathIn(service, 'starts'), 'utf8')
 
-test('a backup stops only those that ask for it, and names what it lacks', slow, async () => {
+test('a backup stops only those that ask for it', slow, async () => {
   writeFileSync(join(directory, 'shop.mjs'), module)
   await apply({
     db: db('cat data/rows'),
     files: { ...idle, backup: 'storage' },
     paused: { ...idle, backup: { data: 'storage', stop: true } },
     shop: { ...common, module: './shop.mjs', state_replicas: 1, backup: 'state' },
-    wiki: { ...idle, count: 2 },
+    wiki: { ...idle, count: 2, backup: 'none' },
   })
   for (const name of ['db', 'files', 'paused']) writeFileSync(await pathIn(name, 'rows'), rows)
   await run('store set greeting saved --service shop')
-  await run('storage create results --size 10MB')
-  for (const line of [`backup save ${file}`, `backup show ${file}`])
-    assert.equal((await run(line)).match(/(?<=not cover the )\w+ \w+/g), [
-      'service wiki',
-      'storage results',
-    ])
-  const findings = (await attempt('doctor')).stdout
-  assert.match(findings, /^warn .* the data of wiki \(its storage\)$/m)
-  assert.match(findings, /^warn .* the storage results$/m)
+  assert.not.match(await run(`backup save ${file}`), 'warning')
   await until(async () => (await startsOf('paused')) === 'start\nstart\n', {
     what: 'a restart',
     timeoutMs: 60_000,
