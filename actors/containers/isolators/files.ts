@@ -5,6 +5,7 @@
  * | --- | --- |
  * | relative | in the sandbox |
  * | absolute | in the setup directory, from where it is mounted into the image |
+ * | absolute, with `into_storage` | in the setup directory, from where storage-files.ts copies it |
  * | any, if a secret was substituted | in memory (secrets.ts), from where it is mounted, or those files are linked |
  */
 import { createHash } from 'node:crypto'
@@ -72,10 +73,10 @@ export const files: Isolator<{ readonly volumes: number }> = {
           withSecret.has(below) ? posix.join(source, below) : undefined,
         )
       }
-      if (!hasImage(containerConfig)) continue
+      if (!hasImage(containerConfig) || content.into_storage) continue
       if (source !== target) {
         await makeTarget(target, entries[0]?.data === undefined, sandbox, true)
-        mounts.push({ source, target, readOnly: false })
+        mounts.push({ source, target, readOnly: content.read_only === true })
       }
       if (!isAbsolute)
         relativeMounts.push({
