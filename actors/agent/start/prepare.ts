@@ -249,6 +249,9 @@ function checkpointedResourcesProblem(
   return total.ok ? undefined : total.error.message
 }
 
+const unreadable =
+  "meseta: the task's user cannot read $file. Install Node and Meseta where everybody may read them, or give the task another user."
+
 /**
  * Writes a script that every user may run, and returns the variable with its path. An installation
  * has no such file of its own: its `main.js` needs a Node, which may not be on a task's PATH.
@@ -261,9 +264,11 @@ async function commandVariable(
   if (disk.setMode === undefined) return {}
   const path = posix.join(workDir, 'bin', 'meseta')
   const words = installedCommand().map(singleQuoted)
-  // NODE_OPTIONS is for the task's own program, which is Meseta only if it starts a node.
   const lines = [
     '#!/bin/sh',
+    // An agent that cannot mount has no way to lead a task through a folder such as /root.
+    `for file in ${words[0]} ${words.at(-1)}; do [ -r "$file" ] || { echo "${unreadable}" >&2; exit 126; }; done`,
+    // NODE_OPTIONS is for the task's own program, which is Meseta only if it starts a node.
     '[ "$1" = start ] || unset NODE_OPTIONS',
     `exec ${words.join(' ')} "$@"`,
   ]
