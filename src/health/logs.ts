@@ -30,12 +30,22 @@ export function* quorumProblems(picture: Picture, lost: readonly LogHealth[]): G
   }
 }
 
+function hasOnlyEmptyReplica({ members }: LogHealth): boolean {
+  return members.length === 1 && members[0]?.status === 'EMPTY'
+}
+
 /** A restore loses recent changes and retires the other servers, so it is the last resort. */
 function regainQuorum(picture: Picture, logs: readonly LogHealth[]): string {
   const lacksOnlyDisks = ({ members, quorum }: LogHealth) =>
     members.filter(({ status, disk_error }) => status === 'VOTING' || disk_error).length >= quorum
   if (logs.every(lacksOnlyDisks))
     return 'Enough replicas run, but some cannot write. They vote again when their disks work.'
+  const [only] = picture.servers
+  if (only !== undefined && logs.every(hasOnlyEmptyReplica)) {
+    const { directory = '/var/lib/meseta' } = picture.setupOf(only) ?? {}
+    const folders = listed(logs.map(({ kind }) => `${directory}/server/${kind}`))
+    return `${only.name} has lost the files in ${folders}, and no other server has a copy. Restore a backup there with ${stepsOn(picture, only).onHost('init --from-backup FILE --yes')}.`
+  }
   const mayBeLost = (node: string) => {
     const server = picture.serverOf(node)
     return picture.isLongSilent(node) && (server === undefined || isDown(picture, server))
@@ -136,10 +146,9 @@ export function* lateReplicas(
   explained: ReadonlySet<string | undefined>,
 ): Generator<Problem> {
   const { nameOf } = picture
-  const late = replicasOf(picture).filter(
-    ({ node, status, disk_error }) =>
-      status !== 'VOTING' && status !== noAnswer && !disk_error && !explained.has(nameOf(node)),
-  )
+  const late = replicasOf(picture)
+    .filter(({ status, disk_error }) => status !== 'VOTING' && status !== noAnswer && !disk_error)
+    .filter(({ node, of }) => !explained.has(nameOf(node)) && !hasOnlyEmptyReplica(of))
   for (const [name, own] of Map.groupBy(late, ({ node }) => nameOf(node))) {
     const states = listed(own.map(({ status }) => status.toLowerCase()))
     yield problem(

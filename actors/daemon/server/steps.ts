@@ -5,6 +5,7 @@
 import { isAbsolute } from 'node:path'
 import { invariant } from '../../../src/base/invariant.ts'
 import { changeShared } from '../../../src/host/files/changes.ts'
+import { dirFlag } from '../../../src/host/files/host.ts'
 import { configured } from '../../../src/host/files/programs.ts'
 import { trustOfServer } from '../../../src/host/files/requests.ts'
 import {
@@ -24,6 +25,14 @@ export async function prepare(server: ServerState, signal: AbortSignal): Promise
   const { host, user, copy, search } = server
   const { files } = host.ports
   eraseRetired(host)
+  // Without a master, "meseta status" cannot say so.
+  const registry = host.path('server', 'master')
+  const isAlone = server.file.stage === 'member' && copy.shared.servers.length === 1
+  if (isAlone && files.list(registry).length === 0)
+    server.daemon.log.write(
+      'error',
+      `${registry} is missing or empty, and no other server has a copy. Restore a backup: meseta init --from-backup FILE --yes${dirFlag(host)}`,
+    )
   // Other users must pass through this directory to their own.
   files.setMode(host.path('server'), 0o711)
   for (const part of ['master', 'scheduler']) files.giveDirectory(host.path('server', part), user)
