@@ -152,7 +152,7 @@ these that is set wins:
 The command reads only one configuration file, the first of these. Files are not merged.
 
 1. the file named by \`--config\` or \`MESETA_CONFIG\`, which must exist
-2. \`./meseta.toml\`
+2. \`./meseta.toml\`, if it belongs to you, or under sudo to the caller
 3. \`~/.config/meseta/config.toml\`, or \`$XDG_CONFIG_HOME/meseta/config.toml\` if that variable is set
 4. \`/etc/meseta/config.toml\`
 

@@ -1,5 +1,5 @@
 /**
- * The configuration file, in TOML: `--config`, else MESETA_CONFIG, else `./meseta.toml`, else
+ * The configuration file, in TOML: `--config`, else MESETA_CONFIG, else the user's own `./meseta.toml`, else
  * `~/.config/meseta/config.toml` (below XDG_CONFIG_HOME if that is set), else
  * `/etc/meseta/config.toml`. Only the first one found is read. An unknown key is an error, so that
  * typing errors are not ignored.
@@ -7,7 +7,7 @@
  * Names may be written with `_`, `-` or `.` between their words: `[task.ls]`, `[task-ls]` and
  * `[task_ls]` are the same section, and `work-dir` is `work_dir`.
  */
-import { readFileSync } from 'node:fs'
+import { closeSync, fstatSync, lstatSync, openSync, readFileSync, type Stats } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parse, TomlError } from 'smol-toml'
@@ -29,6 +29,8 @@ export interface SectionKeys {
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>
+
+const LOCAL_FILE = 'meseta.toml'
 
 /** The configuration of the whole host. */
 export const systemConfigDirectory = '/etc/meseta'
@@ -64,9 +66,9 @@ export function readConfigFile(
     return file
   }
   for (const path of defaultPaths(env)) {
-    const file = read(path, (problem) =>
-      warn(`ignoring the configuration file ${path}: ${problem}`),
-    )
+    const ignore = (problem: string) => warn(`ignoring the configuration file ${path}: ${problem}`)
+    const file =
+      path === LOCAL_FILE ? read(path, ignore, () => readOwn(path, env)) : read(path, ignore)
     if (file !== undefined) return file
   }
   return undefined
@@ -74,15 +76,40 @@ export function readConfigFile(
 
 function defaultPaths(env: Environment): string[] {
   const directories = [userConfigDirectory(env), systemConfigDirectory]
-  return ['meseta.toml', ...directories.map((each) => join(each, 'config.toml'))]
+  return [LOCAL_FILE, ...directories.map((each) => join(each, 'config.toml'))]
+}
+
+/**
+ * Anybody may have put a file into the working directory, and could send the user's commands and secrets to a broker of
+ * their own. As in git, root under sudo also trusts the caller.
+ */
+function readOwn(path: string, env: Environment): Uint8Array {
+  const own = process.geteuid?.()
+  const requireOwn = ({ uid }: Stats) => {
+    if (own === undefined || uid === own || (own === 0 && String(uid) === env.SUDO_UID)) return
+    throw new Error(`it belongs to another user. If you trust it, add --config ${path}`)
+  }
+  // A link has an owner too, and the name may lead to another file a moment later.
+  requireOwn(lstatSync(path))
+  const file = openSync(path, 'r')
+  try {
+    requireOwn(fstatSync(file))
+    return readFileSync(file)
+  } finally {
+    closeSync(file)
+  }
 }
 
 /** Undefined if there is no such file, or if it is unreadable and `unreadable` does not throw. */
-function read(given: string, unreadable: (problem: string) => void): ConfigFile | undefined {
+function read(
+  given: string,
+  unreadable: (problem: string) => void,
+  readBytes = (): Uint8Array => readFileSync(given),
+): ConfigFile | undefined {
   let path: string
   let bytes: Uint8Array
   try {
-    bytes = readFileSync(given)
+    bytes = readBytes()
     path = resolve(given)
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException

@@ -1,9 +1,10 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { chownSync, lchownSync, mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import Type from 'typebox'
 import { CommandError } from '../../../src/base/command-error.ts'
 import { type ConfigFile, checkKeys, readConfigFile } from '../../../src/settings/config-file.ts'
 import { resolveSettings, type Sources, section } from '../../../src/settings/settings.ts'
+import { rootProblem } from '../../support/needs.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 
@@ -238,6 +239,37 @@ test('the file is the named one, else the local one, else the one in the home di
     process.chdir(here)
   }
 })
+
+test.skipIf(rootProblem())(
+  'the local file of another user is skipped with a warning, unless that user has called sudo',
+  () => {
+    const [home, here, other] = [temporaryDirectory('home'), process.cwd(), 4321]
+    mkdirSync(join(home, 'meseta'))
+    writeFileSync(join(home, 'meseta', 'config.toml'), 'cluster = "home"')
+    const warnings: string[] = []
+    const clusterWith = (env = {}, named?: string) =>
+      readConfigFile(named, { XDG_CONFIG_HOME: home, ...env }, (each) => warnings.push(each))
+        ?.content.cluster
+    process.chdir(temporaryDirectory('cwd'))
+    try {
+      writeFileSync('meseta.toml', 'cluster = "local"')
+      chownSync('meseta.toml', other, other)
+      assert.is(clusterWith(), 'home')
+      assert.match(warnings.join(), /belongs to another user.*--config meseta.toml/)
+      assert.is(clusterWith({ SUDO_UID: `${other}` }), 'local')
+      assert.is(clusterWith({}, 'meseta.toml'), 'local')
+
+      renameSync('meseta.toml', 'target.toml')
+      symlinkSync('target.toml', 'meseta.toml')
+      assert.is(clusterWith(), 'home', 'an own link to their file')
+      chownSync('target.toml', 0, 0)
+      lchownSync('meseta.toml', other, other)
+      assert.is(clusterWith(), 'home', 'their link to an own file')
+    } finally {
+      process.chdir(here)
+    }
+  },
+)
 
 test('an unreadable default file is skipped with a warning, a named one is refused', () => {
   const home = temporaryDirectory('home')
