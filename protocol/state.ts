@@ -165,6 +165,8 @@ export const LocateState = message(
     log: Type.String(),
     /** Only from a replicated state. It is the same on all nodes that share the state. */
     name: Type.Optional(Type.String()),
+    /** Only from a replicated state: the nodes that are or should be its replicas. COMPAT(0.9.0): its nodes omit it. */
+    replicas: Type.Optional(Type.Array(Type.String())),
     /** This node still reads the log, and would serve a request only after that. */
     is_behind: Type.Optional(Type.Boolean()),
     /** Only from a node that reads along: the number of variables, as a fraction of their limit. */

@@ -7,7 +7,15 @@ import {
   ListVariables,
   SnapshotVariables,
 } from '../../protocol/state.ts'
-import { type Context, child, type Node, pid, singleton, table } from '../../src/runtime/index.ts'
+import {
+  type Context,
+  child,
+  type ExitReason,
+  type Node,
+  pid,
+  singleton,
+  table,
+} from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'
 import { hostClock } from '../simulation/host-clock.ts'
 import { hostTransport } from '../simulation/host-transport.ts'
@@ -159,6 +167,31 @@ test('lists and snapshots of the state leave the lease out', async () => {
   const snapshot = await probe.ask(pid('state', 'b'), SnapshotVariables, {})
   assert.equal(snapshot.ok && snapshot.value.count, 0)
   await w.stop()
+})
+
+/** Starts nodes a, b, ... with a singleton, and each with these replicas. Returns why nodes have failed, by name. */
+async function failuresWith(...lists: Array<string[] | undefined>) {
+  const w = world()
+  const behaviour = table({ label: 'one', messages: [], init: () => ({}), handlers: {} })
+  const failures: Record<string, ExitReason> = {}
+  for (const [index, replicas] of lists.entries()) {
+    const name = 'abc'[index]
+    const children = [singleton(child({ id: 'one', behaviour })), replicatedState({ replicas })]
+    await w.start(name, { children, onFailure: (reason) => (failures[name] = reason) })
+    await w.advance(5000)
+  }
+  await w.stop()
+  return failures
+}
+
+test('a node that would share a singleton, but not its state, is refused', async () => {
+  const { b, ...others } = await failuresWith(undefined, undefined)
+  assert.equal([others, b.lasting], [{}, true])
+  assert.match(b.detail, /singleton one with the node a, but not its state.*replicas: \['a', 'b'\]/)
+})
+
+test('nodes share a singleton while their state grows or changes its members', async () => {
+  assert.equal(await failuresWith(undefined, ['a', 'b'], ['b', 'c']), {})
 })
 
 test.run()

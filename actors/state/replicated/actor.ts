@@ -125,7 +125,8 @@ const behaviour = statechart<Keeper, typeof messages, Args>({
     ),
     LOCATE_STATE(keeper, { confirms_server }, cx) {
       const { settings, elections, damage } = keeper
-      const answer = { log: LOG_ID, name: settings.name, elections, ...damage }
+      const replicas = [...new Set([...settings.replicas, ...keeper.members])]
+      const answer = { log: LOG_ID, name: settings.name, replicas, elections, ...damage }
       if (confirms_server) confirmServer(keeper, answer, cx)
       else cx.reply(answer)
     },

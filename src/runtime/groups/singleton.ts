@@ -3,9 +3,10 @@ import { child, table } from '../actor/behaviour.ts'
 import type { ChildSpec, Context } from '../actor/context.ts'
 import { isOrderly, SHUTDOWN } from '../actor/exit.ts'
 import { supervisorOf } from '../actor/supervisor.ts'
-import type { Pid } from '../pid.ts'
+import { type Pid, parsePid } from '../pid.ts'
 import { GroupChanged, joinGroup, singletonGroup } from './group.ts'
 import { findLease, type Lease } from './lease.ts'
+import { requireSameState } from './same-state.ts'
 
 /** A node that has just started, or has changed its broker, is alone in the group until the others have answered. */
 const LISTEN_MS = 2000
@@ -13,7 +14,7 @@ const LISTEN_MS = 2000
 /**
  * Of all nodes that have this child, or of one service's nodes, one runs the actor and supervises it. When that
  * node is lost, another starts the actor afresh. Nodes that cannot reach each other may each run one,
- * unless they have a replicated state.
+ * unless they have a replicated state. A node whose state is separate from that of the oldest one fails.
  * An actor that cannot start, or keeps crashing, ends its node, unless it has a `backoff`.
  */
 export function singleton(spec: ChildSpec): ChildSpec {
@@ -37,6 +38,8 @@ interface State {
   readonly spec: ChildSpec
   hasListened: boolean
   isOldest: boolean
+  /** The node of the oldest member. */
+  oldest: string
   /** The supervisor of the actor. */
   running: Pid | undefined
   isStopping: boolean
@@ -56,6 +59,7 @@ const behaviour = table<State, typeof messages, ChildSpec>({
       spec,
       hasListened: false,
       isOldest: false,
+      oldest: cx.node,
       running: undefined,
       isStopping: false,
       lease: undefined,
@@ -65,6 +69,7 @@ const behaviour = table<State, typeof messages, ChildSpec>({
     const changed = () => follow(state, cx)
     const found = (lease?: Lease) => {
       state.lease = lease ?? 'none'
+      checkState(state, cx)
       changed()
     }
     // The state may start after this actor.
@@ -79,6 +84,8 @@ const behaviour = table<State, typeof messages, ChildSpec>({
     GROUP_CHANGED(state, { members, unreachable }, cx) {
       if (unreachable && !state.isOldest) listen(state, cx)
       state.isOldest = members[0] === cx.self
+      state.oldest = parsePid(members[0] ?? cx.self).node
+      checkState(state, cx)
       follow(state, cx)
     },
   },
@@ -96,6 +103,10 @@ const behaviour = table<State, typeof messages, ChildSpec>({
     follow(state, cx)
   },
 })
+
+function checkState({ spec, lease, oldest }: State, cx: Context): void {
+  if (lease !== undefined && lease !== 'none') requireSameState(spec.id, oldest, cx)
+}
 
 function listen(state: State, cx: Context): void {
   state.hasListened = false
