@@ -1,4 +1,4 @@
-/** What the built-in modules get beside `HostContext`, for the sake of `meseta daemon`. */
+/** What the built-in modules get beside `HostContext`, mostly for the sake of `meseta daemon`. */
 
 /** A piece of real work. It fails only by not ending: an error is an answer too. */
 export type Check = (signal: AbortSignal) => Promise<unknown>
@@ -20,6 +20,8 @@ export interface Restartable<State> {
 }
 
 export interface DaemonContext {
+  /** The tags of the node's login at the brokers. */
+  readonly ownTags?: readonly string[]
   /** Adds to what the process must do for each liveness probe. */
   readonly addCheck?: (check: Check) => void
   /** Starts a server so that it outlives its daemon, and can be replaced without closing its ports. */
