@@ -142,6 +142,10 @@ test('a state on three nodes keeps its data when one is lost', slow, async () =>
   try {
     for (const node of nodes.values()) await node.says(/replica is VOTING/)
     const version = (await done('store', 'set', 'greeting', 'hello')).trim()
+    assert.match(
+      (await run('log', 'append', '--log', 'state-log', 'x')).stderr,
+      'belongs to a state',
+    )
     assert.is(await done('store', 'get', 'greeting', '--node', 's2'), 'hello')
     // On a busy machine another node may have to take over the log first.
     const stale = await until(

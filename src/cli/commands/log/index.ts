@@ -1,5 +1,7 @@
 import { unpack } from '../../../../protocol/codec.ts'
 import { Append, CatchUp, Elect, Initialize, Positions, Resign } from '../../../../protocol/log.ts'
+import { schedulerStateId } from '../../../../protocol/restore.ts'
+import { LocateState } from '../../../../protocol/state.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { asNode } from '../../../cluster/nodes.ts'
@@ -166,14 +168,21 @@ const append = clusterCommand({
   summary: 'Append an entry to a log, and print its position.',
   about:
     'This command becomes the writer of the log, and the next append of the previous writer fails. It is refused if ' +
-    'the writer holds a lease, as in the log of the masters.',
+    'the writer holds a lease, as in the log of the masters, or if the log belongs to a state.',
   examples: [['meseta log append --log journal hello', 'in a log of your own']],
   shared: outputSettings,
-  own: { ...logSetting, ...nodeSetting },
+  own: {
+    ...logSetting,
+    ...nodeSetting,
+    force: option.flag(
+      'append to the log of a state, although the state then refuses all requests',
+    ),
+  },
   run: ({ client, options, operands, terminal }) =>
     asNode(options, async (ask) => {
       const { log } = options
       const node = options.node || (await voterOf(client, ask, log))
+      if (!options.force) await refuseLogOfState(ask, node, log)
       const writer = pid(`${log}-writer`, node)
       const { epoch } = await ask(writer, Elect, {}, completeMs)
       const data = new TextEncoder().encode(operands[0])
@@ -182,6 +191,21 @@ const append = clusterCommand({
       terminal.out(options.output === 'json' ? renderJson({ position, epoch }) : `${position}\n`)
     }),
 })
+
+/** A state cannot read past an entry of another program, so only a backup would bring it back. */
+async function refuseLogOfState(ask: Ask, node: string, log: string): Promise<void> {
+  for (const id of ['state', schedulerStateId]) {
+    const located = await ask(pid(id, node), LocateState, {}).catch((error: { code?: string }) => {
+      if (error.code !== 'NO_ACTOR' && error.code !== 'NOT_UNDERSTOOD') throw error
+    })
+    if (located?.log === log)
+      throw new CommandError(
+        'CONFLICT',
+        `the log ${log} belongs to a state, which would refuse all requests after this entry`,
+        'Use "meseta store set" for a state, or choose a log of your own with --log.',
+      )
+  }
+}
 
 const init = clusterCommand({
   name: 'init',
