@@ -87,7 +87,7 @@ export class NamesHost {
     const status = await this.#running()
     if (!this.#isUser) {
       await disk.makeDirectory(this.#files.users)
-      await disk.writeFile(this.#user, await disk.readFile('/proc/self/stat'))
+      await disk.writeFile(this.#user, await disk.readFile('/proc/self/stat'), 0o600)
       this.#isUser = true
       if (status !== undefined && JSON.stringify(status.job) !== JSON.stringify(this.#job)) {
         // It is from another release, or has other options. Its rules stay for its successor.

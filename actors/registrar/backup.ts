@@ -58,11 +58,12 @@ function write({ backupDir, contents, position }: RegistrarState, cx: Context): 
   const file = `${backupDir}/registry-${day}.json`
   const save = async () => {
     await disk.makeDirectory(backupDir)
-    await disk.writeFile(`${file}.new`, new TextEncoder().encode(text))
+    await disk.writeFile(`${file}.new`, new TextEncoder().encode(text), 0o600)
     await disk.rename(`${file}.new`, file)
     const files = (await disk.list(backupDir)).filter((name) =>
       /^registry-\d{4}-\d\d-\d\d\.json$/.test(name),
     )
+    for (const kept of files.slice(-KEPT)) await disk.setMode?.(`${backupDir}/${kept}`, 0o600)
     for (const old of files.slice(0, -KEPT)) await disk.unlink(`${backupDir}/${old}`)
   }
   cx.job(save, (outcome) => {

@@ -98,7 +98,12 @@ export const names: Isolator<NamesConfig> = {
     // They cover files of the host, so the agent may have to restore them (actors/names/host.ts).
     // In a network of its own, name-files.ts may cover them again, and restores what is on top.
     if (isPlain && namespaces?.net === undefined)
-      await writeText(ports.disk, `${userLink(directory, run)}.mounts`, JSON.stringify(mounts))
+      await writeText(
+        ports.disk,
+        `${userLink(directory, run)}.mounts`,
+        JSON.stringify(mounts),
+        0o600,
+      )
     return { mounts }
   },
   async destroy({ directory }, run, { disk }) {
@@ -148,7 +153,7 @@ async function announce(
   }
   const draft = residentFile(directory, context.run)
   await disk.makeDirectory(namesFiles(directory).residents)
-  await writeText(disk, draft, JSON.stringify(resident))
+  await writeText(disk, draft, JSON.stringify(resident), 0o600)
   await disk.rename(draft, draft + residentSuffix)
 }
 

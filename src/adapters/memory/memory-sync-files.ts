@@ -61,6 +61,7 @@ export class MemoryFileSystem {
       remove: (path) => (exists(path) ? put(path, undefined) : undefined),
       sync,
       setMode() {},
+      makePrivate() {},
       giveDirectory: makeDirectory,
       shareDirectory() {},
       resolve: (path) => path,

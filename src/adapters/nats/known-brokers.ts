@@ -3,7 +3,15 @@
  * their generation in a file, so that the next process with this login finds them too.
  */
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  type Stats,
+  statSync,
+} from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { basename, dirname, join } from 'node:path'
 import { json } from 'node:stream/consumers'
@@ -33,6 +41,7 @@ const answerTimeoutMs = 3000
 const usualPort = ':4323'
 
 export class KnownBrokers {
+  readonly #credentialsFile: string
   readonly #files: readonly string[]
   readonly #certificates: () => string
   readonly #given: readonly string[]
@@ -43,6 +52,7 @@ export class KnownBrokers {
     const beside = `${credentialsFile.replace(/\.creds$/, '')}.servers.json`
     // A unit of systemd or a person may read a login in /etc, but not write there.
     const state = stateDirectory()
+    this.#credentialsFile = credentialsFile
     this.#files = state ? [beside, join(state, basename(beside))] : [beside]
     this.#certificates = certificates
     this.#given = spelled(given).sort()
@@ -108,7 +118,9 @@ export class KnownBrokers {
     this.#known = { authority: this.#authority, generation, given: this.#given, present, absent }
     // If no file can be written, this process still follows the servers.
     const [beside = '', inState] = this.#files
-    const isWritten = write(beside, this.#known)
+    // All who use the login must read it, also if root has written it.
+    const like = attempt(() => statSync(this.#credentialsFile))
+    const isWritten = write(beside, this.#known, { like })
     if (inState !== undefined && (!isWritten || existsSync(inState)))
       write(inState, this.#known, { makesDirectory: true })
   }
@@ -165,12 +177,19 @@ function read(file: string): Known | undefined {
   return [known?.given, known?.present, known?.absent].every(Array.isArray) ? known : undefined
 }
 
-function write(file: string, known: Known, { makesDirectory = false } = {}): boolean {
+function write(
+  file: string,
+  known: Known,
+  {
+    makesDirectory = false,
+    like,
+  }: { readonly makesDirectory?: boolean; readonly like?: Stats | undefined },
+): boolean {
   // Several commands may write at once.
   const own = `${file}.${process.pid}`
   try {
     if (makesDirectory) mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
-    writeWhole(own, `${JSON.stringify(known, undefined, 2)}\n`, 0o644)
+    writeWhole(own, `${JSON.stringify(known, undefined, 2)}\n`, 0o600, like)
     renameSync(own, file)
     return true
   } catch {

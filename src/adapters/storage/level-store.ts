@@ -1,5 +1,5 @@
 /** The `Storage` and `Store` ports on LevelDB (`classic-level`), with group commit. */
-import { realpath } from 'node:fs/promises'
+import { chmod, realpath, stat } from 'node:fs/promises'
 import type { ClassicLevel } from 'classic-level'
 import { DiskError, type Storage, type Store, type StoreOperation } from '../../runtime/ports.ts'
 import { type CommitGroup, CommitQueue, reasonOf } from './commit-queue.ts'
@@ -24,6 +24,7 @@ export const levelStorage: Storage = {
   async open(path) {
     await makeDurableDirectory(systemDisk, path)
     try {
+      await closeToOthers(path)
       await requireWhole(path)
       await requireRoom(path)
     } catch (error) {
@@ -40,6 +41,16 @@ export const levelStorage: Storage = {
         await store.close()
       }
     }),
+}
+
+/** LevelDB creates its files with the umask, so only the directory can keep other users out. */
+async function closeToOthers(path: string): Promise<void> {
+  const { mode } = await stat(path)
+  if ((mode & 0o077) === 0) return
+  // A mount point or a shared folder may have an owner and a mode that its administrator has fixed.
+  await chmod(path, mode & 0o7700).catch((error: NodeJS.ErrnoException) => {
+    if (!['EPERM', 'ENOTSUP', 'EROFS'].includes(error.code ?? '')) throw error
+  })
 }
 
 async function openLevel(path: string): Promise<Store> {

@@ -4,10 +4,16 @@
  */
 import {
   chmodSync,
+  closeSync,
+  constants,
   existsSync,
+  fchmodSync,
+  fchownSync,
+  fstatSync,
   lchownSync,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
   realpathSync,
@@ -47,6 +53,8 @@ export interface SyncFiles {
   /** Makes the renames and removals in a directory survive a power failure. */
   sync(directory: string): void
   setMode(path: string, mode: number): void
+  /** Leaves a file to the owner of its directory alone, also if root has written it. */
+  makePrivate(path: string): void
   /** Creates a private directory for the owner, or hands over one that root has used so far. */
   giveDirectory(path: string, owner: FileOwner | undefined): void
   /** Lets a user read the files in a directory. Root writes there, so that user must not. */
@@ -71,6 +79,18 @@ export const systemFiles: SyncFiles = {
   remove: (path) => rmSync(path, { recursive: true, force: true }),
   sync: syncToDisk,
   setMode: chmodSync,
+  makePrivate(path) {
+    const { uid, gid } = statSync(dirname(path))
+    // The owner of the directory may have put a link there.
+    const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+    try {
+      const found = fstatSync(file)
+      if (found.uid !== uid && process.getuid?.() === 0) fchownSync(file, uid, gid)
+      if (found.mode & 0o077) fchmodSync(file, 0o600)
+    } finally {
+      closeSync(file)
+    }
+  },
   giveDirectory(path, owner) {
     mkdirSync(dirname(path), { recursive: true })
     mkdirSync(path, { recursive: true, mode: 0o700 })

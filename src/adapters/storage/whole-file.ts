@@ -19,7 +19,7 @@ import { dirname } from 'node:path'
 
 /** Does not wait for the disk. For files that describe running processes. */
 export function replaceFile(path: string, text: string): void {
-  writeFileSync(`${path}.new`, text)
+  writeFileSync(`${path}.new`, text, { mode: 0o600 })
   renameSync(`${path}.new`, path)
 }
 

@@ -38,10 +38,14 @@ async function writeApart(directory: string): Promise<void> {
   const file = join(directory, '.disk-check')
   // The directory may belong to another user, who must not choose the file.
   const flags = ['bs=512', 'count=1', 'conv=notrunc,fsync', 'oflag=nofollow', 'status=none']
-  const child = spawn('dd', ['if=/dev/zero', `of=${file}`, ...flags], {
-    env: { LC_ALL: 'C', PATH: '/usr/bin:/bin' },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  })
+  const child = spawn(
+    'sh',
+    ['-c', 'umask 077; exec dd "$@"', 'sh', 'if=/dev/zero', `of=${file}`, ...flags],
+    {
+      env: { LC_ALL: 'C', PATH: '/usr/bin:/bin' },
+      stdio: ['ignore', 'ignore', 'pipe'],
+    },
+  )
   child.unref()
   ;(child.stderr as Socket).unref()
   child.on('error', () => {})

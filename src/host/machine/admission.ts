@@ -18,5 +18,5 @@ export async function admitOnce(
   if (attempt(() => systemFiles.read(path))?.trim() === version) return
   await passGate()
   // A node starts on a full disk too, and then asks again the next time.
-  attempt(() => systemFiles.write(path, `${version}\n`, 0o644))
+  attempt(() => systemFiles.write(path, `${version}\n`, 0o600))
 }

@@ -103,10 +103,12 @@ export function bindToMachine(
     ),
     ...changes,
   }
-  if (isDeepStrictEqual(record, known)) return
-  ports.files.write(recordPath(path, ports), `${JSON.stringify(record, undefined, 2)}\n`, 0o644)
-  // Whatever the umask: root and the users of nodes all read it.
-  ports.files.setMode(recordPath(path, ports), 0o644)
+  const file = recordPath(path, ports)
+  const hasChanged = !isDeepStrictEqual(record, known)
+  if (hasChanged) ports.files.write(file, `${JSON.stringify(record, undefined, 2)}\n`, 0o600)
+  if (!ports.files.isFile(path)) ports.files.makePrivate(file)
+  // The operator may give a login to any user, whose node must then read this too.
+  else if (hasChanged) ports.files.setMode(file, 0o644)
 }
 
 /** The same, for data that has passed the check. A full or read-only disk must not prevent a start. */
