@@ -57,11 +57,12 @@ async function work(host: Host): Promise<void> {
   await host.run(inProject('meseta run -- sh -c "echo result | tee result"'))
 }
 
-/** Nothing in these is stored for a user, and tasks or the nodes of other users need them. */
+/** Nothing in these is stored for a user, and tasks or other programs need them. */
 const needed = [
   /\/bin\/meseta$/, // the command of tasks
   /\/names\/configs\/[^/]+$|\/meseta-up[^/]*\/(?:[^/]+\/)?hosts$/, // their resolv.conf and hosts
   /^\/etc\/meseta\/config\.toml$/, // the operator's settings
+  /^\/var\/lib\/cni\//, // the addresses that the plugins of CNI note for all their users
 ]
 
 /** The files that the host has got since it was made, and that a user without rights can read. */
