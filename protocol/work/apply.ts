@@ -31,6 +31,8 @@ const consentFields = {
   overwrite: Type.Optional(Type.Boolean()),
   /** A service may go on without storage that has its data. */
   leave_storage: Type.Optional(Type.Boolean()),
+  /** A service may write to data that the same program writes to under another name. */
+  share_data: Type.Optional(Type.Boolean()),
 }
 const consent = Type.Object(consentFields)
 /** What the caller allows its documents to replace. */

@@ -175,7 +175,7 @@ test('a quota counts it once', async () => {
   await w.request('meseta.master.call', { type: 'UPDATE_QUOTA', update_quota: { quota_configs } })
   await w.apply({ role: 'a', service: { web: sharing({ count: 3 }) } })
   await running(w, 'a/web')
-  await w.apply({ role: 'a', service: { worker: sharing({ disk: '20MB' }) } })
+  await w.apply({ role: 'a', service: { worker: sharing({ disk: '20MB' }) } }, { share_data: true })
   await running(w, 'a/worker')
   assert.is(w.running().length, 4)
   await w.stop()

@@ -45,15 +45,16 @@ test('one dry run returns all refusals', async () => {
   await w.stop()
 })
 
-test('a twin of a running service gets a warning, unless both are applied together', async () => {
+test('a twin of a running service is refused, unless both are applied together or mean to share', async () => {
   const w = await WorkWorld.start()
   const db = { ...idle, storage: { data: { name: 'pg', size: '10MB' } } }
   await w.apply({ service: { old: db } })
   const warningsOf = async (service: object) => (await plan(w, { service })).apply_work.warnings
-  assert.equal(await warningsOf({ renamed: db }), [
+  const { error } = await plan(w, { service: { renamed: db } })
+  assert.match(error.message, /but old still writes there.*service rm old.*--share-data$/)
+  assert.equal(withoutTexts(error.details.refusals), [
     {
       code: 'SECOND_WRITER',
-      message: 'would write to the volume pg, but old still writes there',
       service: 'old',
       storage: 'pg',
       kind: 'service',
@@ -62,6 +63,7 @@ test('a twin of a running service gets a warning, unless both are applied togeth
   ])
   assert.equal(await warningsOf({ old: db, second: db }), [])
   assert.equal(await warningsOf({ backup: { ...db, command: 'sleep 1000' } }), [])
+  await w.apply({ service: { renamed: db } }, { share_data: true })
   await w.stop()
 })
 

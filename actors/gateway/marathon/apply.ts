@@ -70,8 +70,12 @@ export function nextVersionMs(services: readonly Service[], { clock }: Dependenc
   )
 }
 
+/** A blue-green deployment runs one program under two ids, and Marathon's API has no way to say so. */
+const consent = { share_data: true }
+
 export async function applyDocuments(service: object, { ask }: Dependencies): Promise<void> {
-  if (Object.keys(service).length > 0) await ask(ApplyWork, { apply_work: { work: { service } } })
+  if (Object.keys(service).length > 0)
+    await ask(ApplyWork, { apply_work: { work: { service }, ...consent } })
 }
 
 export async function removeAll(
@@ -138,7 +142,7 @@ async function prepare(
         : dependenciesOf(next, staying, mode === 'group').map((id) => names.get(id) ?? nameOf(id))
     documents[names.get(app.id) as string] = { ...document, after }
   }
-  const apply_work = { work: { service: documents }, plan: true }
+  const apply_work = { work: { service: documents }, plan: true, ...consent }
   const changes: readonly WorkChange[] =
     apps.length === 0 ? [] : (await deps.ask(ApplyWork, { apply_work })).apply_work.changes
   return { documents, changes, names }

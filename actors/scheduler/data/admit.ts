@@ -48,7 +48,7 @@ export type Want =
   | { readonly to: 'run' }
   /** A copy of outdated data would pass for the current one. */
   | { readonly to: 'copy' }
-  /** A document adds a writer. It is accepted anyway, because it may mean to share. */
+  /** A document adds a writer. */
   | { readonly to: 'apply'; readonly write: Write }
 
 export interface Start {

@@ -1,6 +1,6 @@
 /** `meseta apply` and `meseta plan`: services and jobs from files. */
 import { existsSync } from 'node:fs'
-import type { WorkChange } from '../../../protocol/work/index.ts'
+import type { Consent, WorkChange } from '../../../protocol/work/index.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
 import { applyWork, planWork, renderChanges, renderPlan } from '../../submit/applying.ts'
@@ -80,6 +80,14 @@ function warningOnce(terminal: Terminal): Terminal {
   }
 }
 
+/** The import of a Compose project has checked its writers, and names their lines. */
+function consentTo(
+  work: object,
+  { leave_storage, share_data }: Required<Pick<Consent, 'leave_storage' | 'share_data'>>,
+): Consent {
+  return { leave_storage, share_data: share_data || 'needs' in work }
+}
+
 export const applyCommand = command({
   name: 'apply',
   operands: '[files...]',
@@ -97,8 +105,8 @@ export const applyCommand = command({
   async run({ options, operands, terminal }) {
     const workFor = await readFiles(filesOf(options.file, operands), options, terminal)
     return withCluster(options, async (connected) => {
-      const client = withConsent(connected, { leave_storage: options.leave_storage })
-      const work = await workFor(client)
+      const work = await workFor(connected)
+      const client = withConsent(connected, consentTo(work, options))
       const once = warningOnce(terminal)
       const changes =
         'needs' in work
@@ -124,8 +132,8 @@ export const planCommand = command({
   async run({ options, operands, terminal }) {
     const workFor = await readFiles(filesOf(options.file, operands), options, terminal)
     return withCluster(options, async (connected) => {
-      const client = withConsent(connected, { leave_storage: options.leave_storage })
-      const work = await workFor(client)
+      const work = await workFor(connected)
+      const client = withConsent(connected, consentTo(work, options))
       const changes =
         'needs' in work
           ? await planApplication(client, work, terminal)

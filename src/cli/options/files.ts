@@ -57,7 +57,7 @@ export const orphanSetting = {
 
 export const sharingSetting = {
   share_data: option.flag(
-    'Compose: let services write to data that a service outside the files writes to',
+    'let a service write to data that the same program already writes to under another name',
   ),
 }
 
@@ -79,7 +79,6 @@ export function projectIn(
     if (project_name || images || env_file.length + profile.length > 0)
       throw usage('--project-name, --env-file, --profile and --images are for Compose files')
     if (options.remove_orphans) throw usage('--remove-orphans is for Compose files')
-    if (options.share_data) throw usage('--share-data is for Compose files')
     return undefined
   }
   const native = files.find(({ file }) =>

@@ -8,7 +8,7 @@ import type {
   ServiceDocument,
   WorkloadDocuments,
 } from '../../../../src/workloads/spec.ts'
-import { because, invalid, withRefusals } from '../../core/reasons.ts'
+import { because, invalid, refusalAbout, withRefusals } from '../../core/reasons.ts'
 import { saveWorkload, whenSaved } from '../../core/state.ts'
 import type { Change } from '../../core/workload.ts'
 import {
@@ -41,7 +41,15 @@ import { overwriteRefusals } from '../overwriting.ts'
 
 export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
   APPLY_WORK(state, call, answer, caller) {
-    const { plan = false, unsent, author, from_command, overwrite, leave_storage } = call.apply_work
+    const {
+      plan = false,
+      unsent,
+      author,
+      from_command,
+      overwrite,
+      leave_storage,
+      share_data,
+    } = call.apply_work
     const { request_id: id = '' } = call
     const documents = documentsOf(call)
     const owner = caller?.principal
@@ -52,7 +60,9 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
       ...jobChanges(state.jobs, documents.job, owned),
     ]
     const coming = unsent && new Set(unsent)
+    const writers = writerWarnings(state.data, all, (each) => maySee(caller, existing(each)))
     const refusals = [
+      ...(share_data ? [] : writers.flatMap(refusalOfWriter)),
       ...(from_command && !overwrite ? overwriteRefusals(all) : []),
       ...(leave_storage || overwrite ? [] : leftStorageRefusals(state.services, documents.service)),
       ...cycleRefusals(state, documents.service),
@@ -68,7 +78,7 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
     const warnings = [
       ...warningsAbout(state, documents, all),
       ...(plan ? updateWarnings(state.placement, documents, all) : []),
-      ...writerWarnings(state.data, all, (each) => maySee(caller, existing(each))),
+      ...writers,
     ]
     const byDocument = Map.groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)
     const storage = plan ? [] : declareStorage(state.data, documents, owner)
@@ -90,6 +100,13 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
     ]
     whenSaved(state, written, () => answer.done({ apply_work: { changes, warnings } }))
   },
+}
+
+/** Two database servers on one directory destroy its data. A job is usually a client of that service. */
+function refusalOfWriter({ kind, name = '', ...writer }: Finding): Finding[] {
+  if (kind !== 'service') return []
+  const message = `${writer.message}. To rename that service, first run "meseta service rm ${writer.service}", which keeps its data. If both can share the data, add --share-data`
+  return refusalAbout({ kind, name }, { ...writer, message })
 }
 
 /** Also for a document that changes nothing. */

@@ -29,6 +29,7 @@ import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { service as serviceField } from '../../../workloads/spec.ts'
 import { clusterCommand, viewCommand } from '../../options/cluster-command.ts'
 import { command, noun } from '../../options/command.ts'
+import { sharingSetting } from '../../options/files.ts'
 import { serviceChown } from '../../transfers/chown.ts'
 import { transferCommands } from '../../transfers/commands.ts'
 import { serviceExec } from './exec.ts'
@@ -86,6 +87,7 @@ const run = command({
     ),
     ...documentSettings,
     ...overwriteSetting,
+    ...sharingSetting,
   },
   unknownOptionHint: {
     ...documentHints,
@@ -101,7 +103,8 @@ const run = command({
       ...(storage !== '' && { storage }),
     })
     return withCluster(options, async (client) => {
-      const consent = { from_command: true, overwrite: options.overwrite }
+      const { overwrite, share_data } = options
+      const consent = { from_command: true, overwrite, share_data }
       const changes = await applyWork(withConsent(client, consent), {
         service: { [name]: document },
       })
