@@ -28,7 +28,14 @@ const { values: flags } = parseArgs({
 const settleMs = flags.quick ? 5000 : 60_000
 const windowMs = flags.quick ? 1000 : 30_000
 
-const up = [installedFile('src/cli/main'), 'up', '--agents=1', '--port=0', '--http-port=0']
+const up = [
+  installedFile('src/cli/main'),
+  'up',
+  '--temporary',
+  '--agents=1',
+  '--port=0',
+  '--http-port=0',
+]
 const init = [installedFile('src/cli/main'), 'init', '--foreground', '--address=127.0.0.1']
 const programs = {
   'a server with an agent, from meseta init': [...init, `--port=${await freePort(24_322)}`],
@@ -61,7 +68,7 @@ async function measure(what: string, args: readonly string[]) {
     // Names would load rules into this machine's firewall.
     MESETA_AGENT_NAMES: 'false',
   }
-  const env = { ...process.env, ...server }
+  const env = { ...process.env, XDG_STATE_HOME: directory, ...server }
   const child = spawn(node, args, {
     env,
     stdio: ['ignore', 'ignore', server ? 'ignore' : 'inherit'],

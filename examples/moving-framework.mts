@@ -1,6 +1,6 @@
 /**
  * A framework that heeds maintenance: its service runs on some agent and, when that agent is asked for by
- * an inverse offer, moves to one that is not. Run it beside `meseta up --agents 2`, and
+ * an inverse offer, moves to one that is not. Run it beside `meseta up`, and
  * `meseta maintenance schedule HOST --in 1h` for the host that it names; it ends when it has moved:
  *
  *     npx tsx examples/moving-framework.mts

@@ -21,7 +21,9 @@ function loginFrom(path: string | undefined) {
 
 const { env } = process
 const servers = (env.MESETA_NATS_URL ?? 'nats://127.0.0.1:4222').split(',')
-const nc = await connect({ servers, ...loginFrom(env.MESETA_NATS_CREDENTIALS) })
+// The client takes no token from an address, as in nats://TOKEN@host.
+const token = URL.parse(servers[0]!)?.username ?? ''
+const nc = await connect({ servers, token, ...loginFrom(env.MESETA_NATS_CREDENTIALS) })
 const cluster = env.MESETA_CLUSTER ?? 'meseta'
 
 // A login allows only one id. Listening before subscribing, the framework misses nothing.

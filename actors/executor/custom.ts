@@ -46,7 +46,7 @@ import {
   idsOf,
   userRequestOf,
 } from './environment.ts'
-import { loginVariables, makeLogin, needsLogin, renewLogin } from './login.ts'
+import { httpLoginVariables, loginVariables, makeLogin, needsLogin, renewLogin } from './login.ts'
 
 /** Pause between two requests to an executor that has not subscribed again, ms. */
 const resubscribeMs = 250
@@ -168,6 +168,7 @@ function programOf(state: CustomState, cx: Context): Result<Program> {
   const env = {
     ...executorVariables(state.args.context),
     ...endpointVariables(state.args.agent, cx.host.env().MESETA_AGENT_ENDPOINT),
+    ...httpLoginVariables(state.args.context, cx.ports),
     MESETA_NATS_URL: state.args.natsUrl,
     MESETA_CLUSTER: cx.cluster,
     MESETA_EXECUTOR_CALL: names.executorCall(addressOf(state)),

@@ -21,7 +21,7 @@ export function needsLogin({ executor, natsUrl }: CustomArgs, { host }: Ports): 
   const names = (executor.command?.environment?.variables ?? []).map(({ name }) => name)
   if (names.includes(variable) || names.includes('MESETA_NATS_URL')) return false
   const { user, token } = parseAddress(natsUrl.split(',')[0] ?? '')
-  return host.env()[variable] !== undefined && (user ?? token) === undefined
+  return Boolean(host.env()[variable]) && (user ?? token) === undefined
 }
 
 /**
@@ -57,6 +57,15 @@ export async function renewLogin(
 
 export function loginVariables({ executor, context }: CustomArgs): Record<string, string> {
   return { [variable]: loginPath(executor.container, context) }
+}
+
+/** The token that Mesos' executor library sends to the gateway. It has more rights than a team may have. */
+export function httpLoginVariables(
+  { teams }: ExecutorContext,
+  { host }: Ports,
+): Record<string, string> {
+  const token = teams?.isInTeam ? undefined : host.env().MESETA_AGENT_EXECUTOR_TOKEN
+  return token ? { MESOS_EXECUTOR_AUTHENTICATION_TOKEN: token } : {}
 }
 
 /** For a task that has asked for a login. Only its agent knows its sandbox, and how its host reaches the brokers. */

@@ -13,6 +13,7 @@ import {
   TransportError,
 } from '../runtime/index.ts'
 import { readConfigFile } from '../settings/config-file.ts'
+import { localConnection } from '../settings/local-cluster.ts'
 import { resolveSettings, section } from '../settings/settings.ts'
 import { connectionSettings } from '../settings/shared-settings.ts'
 import { Answers, PROBE_MS } from './answers.ts'
@@ -80,13 +81,15 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
 }
 
 /** What `meseta join` has stored, unless the program or its environment names a broker or a login. */
-function configured({ ports, servers, credentialsFile }: ClusterOptions): ClusterOptions {
+function configured({ ports, servers, credentialsFile, cluster }: ClusterOptions): ClusterOptions {
   const { env } = process
   if (ports || servers || credentialsFile || env.MESETA_NATS_URL || env.MESETA_NATS_CREDENTIALS)
     return {}
-  const sources = { flags: new Map(), env, file: readConfigFile(undefined, env) }
+  const flags = new Map(cluster === undefined ? [] : [['--cluster', cluster]])
+  const sources = { flags, env, file: readConfigFile(undefined, env) }
   if (sources.file === undefined) return {}
-  const found = resolveSettings(section(undefined, Type.Object(connectionSettings)), sources)
+  const settings = resolveSettings(section(undefined, Type.Object(connectionSettings)), sources)
+  const found = { ...settings, ...localConnection(sources) }
   return {
     servers: splitAddresses(found.nats_url),
     credentialsFile: found.nats_credentials,

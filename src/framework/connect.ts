@@ -3,6 +3,7 @@
 import { defaultCluster } from '../../protocol/subjects.ts'
 import { systemPorts } from '../adapters/index.ts'
 import { splitAddresses } from '../adapters/nats/address.ts'
+import { findLocalCluster } from '../adapters/nats/local-clusters.ts'
 import { natsTransport } from '../adapters/nats/nats.ts'
 import { type TlsFiles, tlsOption } from '../adapters/nats/tls-files.ts'
 import { type Ports, startNode } from '../runtime/index.ts'
@@ -17,7 +18,7 @@ import {
 
 /** Where the cluster is. */
 export interface ClusterOptions {
-  /** Broker addresses. Default: `MESETA_NATS_URL` (comma-separated), else `nats://127.0.0.1:4222`. */
+  /** Broker addresses. Default: `MESETA_NATS_URL` (comma-separated), else your `meseta up`, else `nats://127.0.0.1:4222`. */
   readonly servers?: readonly string[]
   /**
    * Path of a credentials file, read again at each login. Default: `MESETA_NATS_CREDENTIALS`; none if `servers` are
@@ -69,8 +70,9 @@ export interface Connected {
  * })
  */
 export async function connectScheduler(options: SchedulerConnectOptions): Promise<Connected> {
-  const { ports, cluster } = clusterOf(options)
-  const login = options.ports ? undefined : await readLogin(ports, credentialsOf(options, ports))
+  const found = withLocalCluster(options)
+  const { ports, cluster } = clusterOf(found)
+  const login = options.ports ? undefined : await readLogin(ports, credentialsOf(found, ports))
   const allowed = await underLogin(options, login, ports, cluster)
   let settle: { resolve(): void; reject(error: unknown): void } | undefined
   const ended = new Promise<void>((resolve, reject) => {
@@ -150,12 +152,25 @@ function noting(callbacks: SchedulerCallbacks, note: (error: unknown) => void): 
 }
 
 /** The options with their defaults. */
-export function clusterOf({ cluster, ports: given, ...broker }: ClusterOptions): {
+export function clusterOf(options: ClusterOptions): {
   readonly ports: Ports
   readonly cluster: string
 } {
+  const { cluster, ports: given, ...broker } = withLocalCluster(options)
   const ports = given ?? realPorts(broker)
   return { ports, cluster: cluster ?? ports.host.env().MESETA_CLUSTER ?? defaultCluster }
+}
+
+/** The user's `meseta up`, unless the program or its environment names a broker or a login. */
+function withLocalCluster(options: ClusterOptions): ClusterOptions {
+  const { ports, servers, credentialsFile, tls } = options
+  const { env } = process
+  const variables = ['URL', 'CREDENTIALS', 'CA', 'CERT'].map((name) => env[`MESETA_NATS_${name}`])
+  if ([ports, servers, credentialsFile, tls, ...variables].some(Boolean)) return options
+  const local = findLocalCluster(options.cluster ?? (env.MESETA_CLUSTER || undefined))
+  if (local === undefined) return options
+  const login = local.nats_credentials && { credentialsFile: local.nats_credentials }
+  return { cluster: local.cluster, servers: splitAddresses(local.nats_url), ...login }
 }
 
 function realPorts(options: ClusterOptions): Ports {

@@ -11,10 +11,14 @@ export const defaultNatsUrl = 'nats://127.0.0.1:4222'
 
 /** How to reach a cluster. */
 export const connectionSettings = {
-  nats_url: option.text('addresses of NATS servers, separated by commas', 'URL', {
-    default: defaultNatsUrl,
-    flag: 'nats',
-  }),
+  nats_url: option.text(
+    'addresses of NATS servers, separated by commas; your "meseta up" comes before the default',
+    'URL',
+    {
+      default: defaultNatsUrl,
+      flag: 'nats',
+    },
+  ),
   nats_credentials: option.text(
     'credentials file for NATS, or a directory with one file for each node; empty: none',
     'FILE',

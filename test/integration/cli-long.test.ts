@@ -407,7 +407,7 @@ test('the demo runs once, reports its result, and leaves no directory', slow, as
   // As `npx meseta up` runs it.
   const ended = await meseta(['up', '--port', '0', '--demo', '--once'], { npm_command: 'exec' })
   assert.is(ended.code, 0)
-  assert.match(ended.stdout, /^ {2}npx meseta status --nats /m)
+  assert.match(ended.stdout, /^ {2}npx meseta status/m)
   assert.match(ended.stdout, /12 of 12 tasks finished, on 3 agents/)
   const directory = /work dir +(\S+) \(removed/.exec(ended.stdout)?.[1] ?? ''
   assert.match(directory, /meseta-up-/)
@@ -419,7 +419,9 @@ test(
   slow,
   async () => {
     const directory = temporaryDirectory('tmp')
-    const running = new Running(['up', '--port', '0', '--agents', '1'], { TMPDIR: directory })
+    const running = new Running(['up', '--temporary', '--port', '0', '--agents', '1'], {
+      TMPDIR: directory,
+    })
     await running.says(/^broker /m)
     running.child.stdout?.destroy()
     assert.is((await running.ended).code, 0)

@@ -186,7 +186,7 @@ test('the proxy serves HTTPS with a secret, and only a good value renews it', sl
 })
 
 withTraefik('Traefik finds the service at the gateway', slow, async () => {
-  const [gateway] = /(?<=web pages.*)http:\/\/127\.0\.0\.1:\d+/.exec(up.stdout)!
+  const gateway = up.webAddress.replace('//', `//admin:${up.variables.MESETA_TOKEN}@`)
   const traefik = await startTraefik(`${gateway}/traefik`)
   const options = { rejectUnauthorized: false }
   const ask = () => fetchAt(traefik.at('websecure'), 'https://shop.example', options)

@@ -153,8 +153,8 @@ test(
     assert.not.match(JSON.stringify(collector.spans), /secret-tea/)
 
     const turns = 'meseta_entity_turns_total{service="orders",type="customer"} 1\n'
-    const [gateway] = /http:\/\/127\.0\.0\.1:\d+/.exec(up.stdout + up.stderr)
-    const metrics = async () => (await fetch(`${gateway}/metrics`)).text()
+    const headers = { authorization: `Bearer ${up.variables.MESETA_TOKEN}` }
+    const metrics = async () => (await fetch(`${up.webAddress}/metrics`, { headers })).text()
     await until(async () => (await metrics()).includes(turns), {
       what: 'the metrics',
       ...patiently,

@@ -32,8 +32,7 @@ if (chromium === undefined) {
       process.kill(up.file.pids['master-1'], 'SIGTERM')
       await until(isForgotten, { what: 'the next master', timeoutMs: 90_000, intervalMs: 200 })
 
-      const [address] = /http:\/\/[\w.:]+/.exec(up.stdout + up.stderr)
-      const { page } = await open(`${address}/#/jobs/report`)
+      const { page } = await open(up.signInAddress('/jobs/report'))
       await page.getByRole('link', { name: /^report-1-0/ }).click()
       await page.getByText('total=42').waitFor()
       await page.getByRole('link', { name: 'Files', exact: true }).click()

@@ -19,12 +19,10 @@ if (chromium === undefined) {
 } else {
   const open = browserFor(test, chromium)
   let up: RunningUp
-  let address = ''
 
   test.before(async () => {
     up = await new RunningUp(['--demo']).ready()
     await up.says(/12 of 12 tasks finished/)
-    address = /web pages +(http:\S+)/.exec(up.stdout)?.[1] ?? ''
   })
   test.after(async () => {
     up.child.kill('SIGINT')
@@ -35,7 +33,7 @@ if (chromium === undefined) {
     page.getByRole('navigation', { name: 'Pages' }).getByText(name).click()
 
   test('the printed address shows agents, tasks and their output', slow, async () => {
-    const { page, faults } = await open(address)
+    const { page, faults } = await open(up.signInAddress())
     await page.getByRole('heading', { name: 'Overview' }).waitFor()
     await go(page, 'Agents')
     await page.getByRole('link', { name: 'agent-3' }).waitFor()
@@ -63,7 +61,7 @@ if (chromium === undefined) {
     'names, labels and output of a framework stay text; killing a task takes two steps',
     slow,
     async () => {
-      const { page, faults } = await open(`${address}/#/tasks?tab=active`)
+      const { page, faults } = await open(up.signInAddress('/tasks?tab=active'))
       await page.getByText('No task matches').waitFor()
       const framework = await hostileFramework(up.file.nats)
       // Without a reload.
@@ -97,7 +95,7 @@ if (chromium === undefined) {
     'a page says that it is outdated while the cluster does not answer for it',
     slow,
     async () => {
-      const { page, faults } = await open(`${address}/#/jobs`)
+      const { page, faults } = await open(up.signInAddress('/jobs'))
       const says = (word: string) =>
         page.locator('.live').getByText(word, { exact: true }).waitFor()
       await page.getByRole('heading', { name: 'Jobs' }).waitFor()

@@ -39,7 +39,7 @@ test('all three return after a kill, with the services', slow, async () => {
   assert.is((await run('service', 'run', 'web', '--', 'sleep', '1000')).code, 0)
   const before = file().pids['master-1']
   process.kill(before, 'SIGKILL')
-  const [, address] = /web pages +(\S+)/.exec(up.stdout)
+  const [, address] = /web pages +(http:\/\/[^/]+)/.exec(up.stdout)
   const isBack = async () =>
     ![undefined, before].includes(file().pids.gateway) &&
     (await fetch(`${address}/health`).catch(() => undefined))?.ok &&

@@ -33,7 +33,7 @@ test.after(async () => {
 /** Runs commands in a shell, with a function in place of the page's alias. */
 function shell(commands: string): Promise<{ code: unknown; output: string }> {
   const script = `exec 2>&1; meseta() { '${process.execPath}' '${command}' "$@"; }\n${commands}`
-  const env = { ...userEnvironment(), MESETA_NATS_URL: up.file.nats }
+  const env = userEnvironment()
   return new Promise((done) => {
     execFile('sh', ['-ec', script], { cwd: directory, env }, (error, output) =>
       done({ code: error === null ? 0 : error.code, output }),

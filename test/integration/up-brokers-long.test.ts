@@ -93,7 +93,7 @@ test('a work directory or port in use is reported before anything starts', slow,
   assert.match(second.stderr, /^error: CONFLICT: the work directory .* is in use by .*process \d+/)
   const other = await meseta(['up', '--port', port, '--agents', '1', '--once'])
   assert.is(other.code, 0, other.stderr)
-  assert.match(other.stderr, new RegExp(`^warning: port ${port} is in use`))
+  assert.match(other.stderr, new RegExp(`^port ${port} is in use`))
 })
 
 test.run()

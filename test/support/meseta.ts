@@ -106,23 +106,33 @@ export async function runHere(args: readonly string[], env: NodeJS.ProcessEnv): 
 
 /** `meseta up` in its own directory, ready to use. */
 export class RunningUp extends Running {
-  readonly directory: string
+  readonly #given: string
 
+  /** @param directory empty: its default, in the state directory of this process */
   constructor(args: readonly string[] = [], directory = temporaryDirectory('up')) {
-    super(['up', '--port', '0', '--work-dir', directory, ...args])
-    this.directory = directory
+    super(['up', '--port', '0', ...(directory ? ['--work-dir', directory] : []), ...args])
+    this.#given = directory
     // Processes that a failing test leaves behind are killed.
     process.once('exit', () => {
       this.child.kill('SIGKILL')
-      killProcessesIn(directory)
+      if (this.directory !== '') killProcessesIn(this.directory)
     })
+  }
+
+  get directory(): string {
+    return this.#given || (/work dir +(\S+)/.exec(this.stdout)?.[1] ?? '')
+  }
+
+  /** Ends it as Ctrl-C does. */
+  async stop(): Promise<void> {
+    this.child.kill('SIGINT')
+    await this.ended
   }
 
   /** Resolves when the cluster is ready to use. */
   async ready(): Promise<this> {
-    const path = join(this.directory, 'up.json')
     await Promise.race([
-      until(() => existsSync(path), { what: 'up.json', timeoutMs: exitTimeoutMs }),
+      this.says(/^The cluster \S+ is up/m),
       this.ended.then(({ stdout, stderr }) => {
         throw new Error(`up ended before it was ready:\n${stdout}${stderr}`)
       }),
@@ -133,6 +143,22 @@ export class RunningUp extends Running {
   /** The current content of `up.json`. */
   get file(): UpFile {
     return JSON.parse(readFileSync(join(this.directory, 'up.json'), 'utf8')) as UpFile
+  }
+
+  /** The printed address, which signs a browser in, and then shows this page. */
+  signInAddress(page = '/'): string {
+    const printed = /web pages +(\S+)/.exec(this.stdout)?.[1] ?? ''
+    return page === '/' ? printed : printed.replace('#', `?at=${encodeURIComponent(page)}#`)
+  }
+
+  get webAddress(): string {
+    return new URL(this.signInAddress()).origin
+  }
+
+  /** The variables in the line that it prints for other clients. */
+  get variables(): Record<string, string> {
+    const words = /^ {2}export (.*)/m.exec(this.stdout)?.[1]?.split(' ') ?? []
+    return Object.fromEntries(words.map((word) => word.replaceAll("'", '').split('=')))
   }
 
   /** Process ids of the broker and all nodes. */

@@ -17,6 +17,7 @@
 import { appendFileSync, readFileSync } from 'node:fs'
 import { suite as uvuSuite } from 'uvu'
 import { fairTimeout } from './fair-time.ts'
+import './own-state.ts'
 import { partialVariable, type Report, reportVariable } from './report.ts'
 
 export * as assert from './assert.ts'

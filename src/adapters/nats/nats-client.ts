@@ -29,6 +29,7 @@ import type { Delivery, Expiry } from '../../runtime/ports.ts'
 import { brokerExpiry } from './expiries.ts'
 import { Inboxes, isInbox } from './inboxes.ts'
 import type { KnownBrokers } from './known-brokers.ts'
+import { type LocalClusterRecord, localClusterAt } from './local-clusters.ts'
 import { NatsDelivery } from './nats-delivery.ts'
 import {
   BrokerSocket,
@@ -127,6 +128,8 @@ export class NatsClient extends ProtocolHandler {
   #outsider: Server | undefined
   /** Ends the wait of `moveTo`. */
   #arrived: (() => void) | undefined
+  /** The user's `meseta up` that it has last reached. */
+  #local: LocalClusterRecord | undefined
 
   constructor(options: NatsClientOptions) {
     const inboxes = new Inboxes()
@@ -135,6 +138,11 @@ export class NatsClient extends ProtocolHandler {
     this.#inboxes = inboxes
     this.#timeouts = options.timeouts
     this.pendingLimit = writeBytes
+    const authenticate = this.options.authenticator as Authenticator
+    this.options.authenticator = (nonce) => {
+      const token = this.#local?.token
+      return token === undefined ? authenticate(nonce) : { auth_token: token }
+    }
     const library = this as unknown as { prepare(): Deferred<void>; flushPending(): void }
     const prepare = library.prepare.bind(this)
     library.prepare = () => this.#adaptTransport(prepare())
@@ -350,6 +358,7 @@ export class NatsClient extends ProtocolHandler {
     transport.connect = async (_, options) => {
       const { socket, greeting } = await attempt.open()
       this.#options.known?.admit(infoIn(greeting))
+      this.#recognize(socket)
       // In TLS 1.3, a broker rejects a client's certificate only after the handshake.
       socket.on('error', loggedIn.reject).on('close', () => loggedIn.reject(hungUp(socket)))
       Object.assign(transport, { options, socket, connected: true })
@@ -357,6 +366,17 @@ export class NatsClient extends ProtocolHandler {
       this.#read(socket, greeting)
     }
     return loggedIn
+  }
+
+  /**
+   * The token of `meseta up` goes only to its own brokers, so it is looked up for each socket. When that
+   * cluster has ended, another user may listen on its port, and must not get this client's messages.
+   */
+  #recognize({ remoteAddress, remotePort }: Socket): void {
+    const local = localClusterAt(`${remoteAddress}:${remotePort}`)
+    if (local === undefined && this.#local !== undefined)
+      throw new Error('it does not belong to your "meseta up"')
+    this.#local = local
   }
 
   /**

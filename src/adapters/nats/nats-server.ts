@@ -27,6 +27,8 @@ export interface NatsServerOptions {
     readonly port?: number
     readonly to: readonly string[]
     readonly advertise?: string
+    /** Shared by all servers. Default: anybody may join them. */
+    readonly password?: string
   }
   /** Additional lines of the configuration file, such as permissions. */
   readonly config?: string
@@ -181,9 +183,14 @@ export function configuration(options: NatsServerOptions): string {
   if (maxPayload !== undefined) lines.push(`max_payload: ${maxPayload}`)
   if (routes !== undefined) {
     const listen = `${host}:${routes.port ?? anyPort}`
-    const to = JSON.stringify(routes.to)
+    const { password } = routes
+    const login = password === undefined ? '' : `route:${password}@`
+    const to = JSON.stringify(routes.to.map((url) => url.replace('//', `//${login}`)))
+    const guard = login && `, authorization { user: route, password: "${password}", timeout: 10 }`
     const advertise = routes.advertise ? `, advertise: "${routes.advertise}"` : ''
-    lines.push(`cluster { name: ${clusterName}, listen: "${listen}", routes: ${to}${advertise} }`)
+    lines.push(
+      `cluster { name: ${clusterName}, listen: "${listen}", routes: ${to}${advertise}${guard} }`,
+    )
   }
   if (config !== undefined) lines.push(config)
   return `${lines.join('\n')}\n`

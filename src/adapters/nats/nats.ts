@@ -12,6 +12,7 @@
  *   if data waits to be sent.
  * - It remembers the brokers that were announced, also when its own broker has lost touch with them.
  * - With a login of `meseta init`, it follows the servers, and refuses those that a restore has replaced.
+ * - At the brokers of the user's own `meseta up`, it logs in with that cluster's present token.
  * - It repeats refused subscriptions at each reconnect and every `resubscribeMs`.
  * - If the login has a private inbox, subjects below `_INBOX` stand for that one (inboxes.ts).
  */
@@ -30,7 +31,7 @@ import {
   type Transport,
   TransportError,
 } from '../../runtime/ports.ts'
-import { addressProblem, demandsTls, hostOf, parseAddress } from './address.ts'
+import { addressProblem, demandsTls, hostOf, parseAddress, splitAddresses } from './address.ts'
 import { BrokerSearch, type BrokerSearchOptions } from './broker-search.ts'
 import { certificatesIn, fileExpiries } from './expiries.ts'
 import {
@@ -43,6 +44,7 @@ import {
   worstOf,
 } from './failures.ts'
 import { KnownBrokers } from './known-brokers.ts'
+import { findLocalCluster } from './local-clusters.ts'
 import type {
   Authenticator,
   Denial,
@@ -60,7 +62,7 @@ export interface NatsTransportOptions {
    * Addresses such as `nats://127.0.0.1:4222` or `host:port`, tried in random order. A single
    * `tls://` requires TLS for all of them. One may contain credentials
    * (`nats://user:password@host`, `nats://token@host`), which are used for all. Default:
-   * `127.0.0.1:4222`.
+   * those of the user's `meseta up`, else `127.0.0.1:4222`.
    */
   readonly servers: readonly string[]
   /** Whether to use only `servers`, and not the others that they announce. Default false. */
@@ -133,10 +135,11 @@ const reasonsToldMax = 5
  * const transport = natsTransport({ servers: ['127.0.0.1:4222'] })
  * const connection = await transport.connect({ name: 'agent-1' })
  */
-export function natsTransport(options: NatsTransportOptions): Transport {
+export function natsTransport(given: NatsTransportOptions): Transport {
   return {
     /** @throws TransportError `CONNECT_FAILED` with the addresses and advice */
     async connect(wanted: ConnectOptions): Promise<Connection> {
+      const options = withDefaultServers(given)
       const problem = options.servers.map(addressProblem).find((each) => each !== undefined)
       if (problem !== undefined) throw new TransportError('CONNECT_FAILED', problem)
       const { connectTimeoutMs = 0, reconnectWaitMs = defaultReconnectWaitMs } = options
@@ -168,6 +171,15 @@ export function natsTransport(options: NatsTransportOptions): Transport {
       }
     },
   }
+}
+
+function withDefaultServers(options: NatsTransportOptions): NatsTransportOptions {
+  const { servers, user, token, credentials, credentialsFile, nkeySeed, tls } = options
+  const hasLogin = [user, token, credentials, credentialsFile, nkeySeed, tls].some(Boolean)
+  const local = servers.length > 0 || hasLogin ? undefined : findLocalCluster(undefined)
+  if (local === undefined) return options
+  const login = local.nats_credentials && { credentialsFile: local.nats_credentials }
+  return { ...options, servers: splitAddresses(local.nats_url), ...login }
 }
 
 function clientOptions(

@@ -6,6 +6,7 @@ import {
   Teardown,
 } from '../../../protocol/operator/index.ts'
 import { loginKinds } from '../../../protocol/task-logins.ts'
+import { localTokenFor, withToken } from '../../adapters/nats/local-clusters.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import { findAgent } from '../../cluster/agents.ts'
@@ -60,7 +61,10 @@ const run = clusterCommand({
       throw usage(`--login: '${unknown}' must be one of ${loginKinds.join(', ')}`)
     const login = loginKinds.filter((kind) => given.includes(kind))
     const framework = { login, ...(options.user !== '' && { user: options.user }) }
-    const env = { ...terminal.env, MESETA_NATS_URL: options.nats_url }
+    // A bare NATS client cannot find the token of `meseta up` by itself.
+    const token = localTokenFor(options.nats_url, terminal.env)
+    const url = token === undefined ? options.nats_url : withToken(options.nats_url, token)
+    const env = { ...terminal.env, MESETA_NATS_URL: url }
     return runWithLogin(client, name, framework, words, env)
   },
 })

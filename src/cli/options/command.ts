@@ -8,6 +8,7 @@ import Type, { type TProperties } from 'typebox'
 import { CommandError, exitCodes, usage } from '../../base/command-error.ts'
 import { builtInModules } from '../../host/node/modules.ts'
 import { checkKeys, readConfigFile, type SectionKeys } from '../../settings/config-file.ts'
+import { localConnection } from '../../settings/local-cluster.ts'
 import type { Section, Setting } from '../../settings/setting-types.ts'
 import { resolveSettings, type Sources, section, type Values } from '../../settings/settings.ts'
 import { configSetting } from '../../settings/shared-settings.ts'
@@ -115,7 +116,11 @@ export function command<
       const warn = (problem: string) => note(`warning: ${problem}`)
       const invocation = (flags: ReadonlyMap<string, unknown>): Invocation<Options> => {
         const sources = sourcesOf(flags, host, warn)
-        const options = { ...resolveSettings(shared, sources), ...resolveSettings(own, sources) }
+        const options = {
+          ...resolveSettings(shared, sources),
+          ...(spec.shared && 'nats_url' in spec.shared && localConnection(sources)),
+          ...resolveSettings(own, sources),
+        }
         return {
           options: options as Options,
           operands: built.args,

@@ -17,6 +17,7 @@ import {
   StartJob,
 } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
+import { localTokenFor } from '../../adapters/nats/local-clusters.ts'
 import { CommandError, codeOf, exitCodes, usage } from '../../base/command-error.ts'
 import { onStopSignals } from '../../base/signals.ts'
 import { agentsOf } from '../../cluster/agents.ts'
@@ -50,10 +51,11 @@ export async function runClusterDriver(
 ): Promise<number> {
   const agents = await agentsOf(client)
   const missing = await missingSecret(client, options)
-  const hasTaskLogin =
+  const canBeIssued =
     missing !== undefined &&
     Object.keys(loginSecrets(options)).length === 1 &&
     options.nats_credentials !== ''
+  const hasTaskLogin = canBeIssued || localTokenFor(options.nats_url, terminal.env) !== undefined
   if (missing !== undefined && !hasTaskLogin) throw withoutLogin(missing, options)
   const spark = await findSpark(terminal.env)
   const submitter = await submitterOf(spark, terminal.env)
@@ -87,7 +89,7 @@ export async function runClusterDriver(
   await applyWork(client, { job: { [name]: job } }).catch((error: CommandError) => {
     // The scheduler of a cluster that was set up by hand cannot issue logins.
     const lacksLogin = refusalsOf(error).some(({ code }) => code === 'LOGIN_UNAVAILABLE')
-    throw hasTaskLogin && lacksLogin ? withoutLogin(missing, options) : error
+    throw canBeIssued && lacksLogin ? withoutLogin(missing, options) : error
   })
   const remove = () => callScheduler(client, RemoveJob, { remove_job: { name } })
   const { run } = await callScheduler(client, StartJob, { start_job: { name } }).then(

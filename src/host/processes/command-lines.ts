@@ -13,7 +13,8 @@ export interface NodeArguments {
 
 export interface StartOptions {
   readonly cluster: string
-  readonly natsUrl: string
+  /** Undefined: the inherited variable has it. */
+  readonly natsUrl: string | undefined
   /** Empty: none. */
   readonly credentials: string
   /** Further options of the process. */
@@ -27,7 +28,8 @@ export function startCommandLine(
   ...others: readonly NodeArguments[]
 ): string[] {
   const login = credentials === '' ? [] : [`--nats-credentials=${credentials}`]
-  const shared = [`--cluster=${cluster}`, `--nats=${natsUrl}`, ...login]
+  const brokers = natsUrl === undefined ? [] : [`--nats=${natsUrl}`]
+  const shared = [`--cluster=${cluster}`, ...brokers, ...login]
   const further = others.flatMap((node) => [
     '--and',
     node.module,

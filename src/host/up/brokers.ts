@@ -2,7 +2,7 @@
  * The brokers of `meseta up`: one nats-server on loopback, or several joined by routes. One that
  * dies is restarted on its ports, while clients switch to another.
  */
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   configuration,
@@ -14,6 +14,7 @@ import {
 } from '../../adapters/nats/nats-server.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import { CommandError } from '../../base/command-error.ts'
+import { defined } from '../../base/defined.ts'
 import { withTimeout } from '../../base/time.ts'
 import { Broker } from '../processes/broker.ts'
 import type { SupervisedChild } from '../processes/child.ts'
@@ -24,7 +25,9 @@ export interface BrokersOptions {
   readonly port: number
   /** The work directory of the cluster. */
   readonly directory: string
-  /** Additional lines for their configuration. */
+  /** Admits other brokers, and also clients unless there is a `config`. Undefined: all are admitted. */
+  readonly secret: string | undefined
+  /** Lines for their configuration, with the logins of clients. */
   readonly config?: string
   /** Called at each unexpected end. */
   readonly onChange: (line: string) => void
@@ -47,9 +50,8 @@ export class Brokers {
 
   /** @throws CommandError START_FAILED; then none is left running */
   static async start(options: BrokersOptions): Promise<Brokers> {
-    const { count, port, directory } = options
+    const { count, port } = options
     if (findNatsServer() === undefined) throw new CommandError('START_FAILED', noNatsServer)
-    mkdirSync(join(directory, 'logs'), { recursive: true })
     const brokers = new Brokers(options)
     try {
       for (let index = 0; index < count; index++) {
@@ -91,12 +93,17 @@ export class Brokers {
 
   /** A broker chooses the ports that are not given. */
   #configure(name: string, port?: number, routePort?: number): void {
-    const { count, directory, config = '' } = this.#options
+    const { count, directory, secret, config = tokenConfig(secret) } = this.#options
     const others = [...this.#ports].filter(([other]) => other !== name)
     const to = others.map(([, { route }]) => `nats-route://127.0.0.1:${route}`)
-    const routes = count > 1 && { routes: { to, ...(routePort && { port: routePort }) } }
+    const routes = count > 1 && {
+      routes: { to, ...defined({ port: routePort, password: secret }) },
+    }
     const text = configuration({ maxPayload, config, ...(port && { port }), ...routes })
-    writeFileSync(join(directory, `${name}.conf`), text)
+    const path = join(directory, `${name}.conf`)
+    // An existing file would keep its mode.
+    rmSync(path, { force: true })
+    writeFileSync(path, text, { flag: 'wx', mode: 0o600 })
   }
 
   /** Addresses of all brokers, separated by commas. */
@@ -120,4 +127,9 @@ export class Brokers {
   kill(): void {
     for (const child of this.#children) child.kill()
   }
+}
+
+/** The default of 2 s for a login is too short on a busy machine. */
+function tokenConfig(secret: string | undefined): string {
+  return secret === undefined ? '' : `authorization { token: "${secret}", timeout: 10 }`
 }

@@ -1,18 +1,16 @@
 /**
- * A cluster on this machine: brokers (unless some are given), masters and agents, in
- * supervised processes. They stop in reverse order, so that agents can still sign off at their
- * master.
+ * The nodes of a cluster on this machine, in supervised processes. They stop in reverse order, so that
+ * agents can still sign off at their master.
  *
  * A kill -9 of this process leaves nothing behind: the nodes notice that their channel is closed
  * and stop, agents end their tasks first, and the kernel kills the brokers.
  */
 
-import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { decode } from '../../../protocol/codec.ts'
 import type { MasterAgents } from '../../../protocol/operator/index.ts'
 import type { WorkEvent } from '../../../protocol/routes.ts'
-import { systemHost } from '../../adapters/index.ts'
+import { withoutCredentials } from '../../adapters/nats/address.ts'
 import { unlessFull } from '../../adapters/storage/full-disk.ts'
 import { replaceFile } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
@@ -26,32 +24,29 @@ import { nodesWith } from '../../cluster/nodes.ts'
 import { retryingTransport, retryTimeoutMs } from '../node/host.ts'
 import { SupervisedChild } from '../processes/child.ts'
 import { type NodeArguments, startCommandLine } from '../processes/command-lines.ts'
-import { Brokers } from './brokers.ts'
+import type { Brokers } from './brokers.ts'
 import { resolving } from './host-names.ts'
-import { killProcessesIn } from './leftovers.ts'
+import { killTasksIn } from './leftovers.ts'
 import { freePort } from './occupied.ts'
 import { awaitAgents } from './ready.ts'
 import { agentFlags, agentListenerAddress, agentNames, masterFlags, masterNames } from './shares.ts'
+import type { Sizes } from './sizes.ts'
 import type { UpFile } from './up-file.ts'
 
-export interface ClusterOptions {
+export interface ClusterOptions extends Sizes {
   readonly cluster: string
-  /** Addresses, separated by commas. Empty: start brokers. */
+  /** Addresses, separated by commas. */
   readonly natsUrl: string
   readonly natsCredentials: string
   readonly tls?: Pick<ConnectionOptions, 'nats_ca' | 'nats_cert' | 'nats_key'>
-  /** Number of brokers to start. */
-  readonly brokers: number
-  /** Port for the first broker, or another if that is in use. 0: any. */
-  readonly port: number
-  readonly masters: number
-  readonly agents: number
+  /** Undefined if they belong to somebody else. */
+  readonly brokers: Pick<Brokers, 'pids'> | undefined
   /** Port for the web pages, or another if that is in use. 0: any. */
   readonly httpPort: number
-  /** Resources of each agent. Empty: shares of the machine. */
-  readonly resources: string
   /** Further flags of each master, with their values. */
   readonly masterFlags?: ReadonlyArray<readonly [string, string]>
+  /** Further flags of the gateway. */
+  readonly gatewayFlags: ReadonlyArray<readonly [string, string]>
   /** With a scheduler of services and jobs. */
   readonly scheduler: boolean
   /** Whether a master, the gateway and the scheduler run in one process. */
@@ -85,8 +80,6 @@ export class LocalCluster {
   readonly #options: ClusterOptions
   /** With the names of their nodes. */
   readonly #children = new Map<SupervisedChild, readonly string[]>()
-  #brokers: Brokers | undefined
-  #natsUrl: string
   #webAddress: string | undefined
   /** Stands before the command of each agent. */
   #resolving: readonly string[] | undefined
@@ -99,11 +92,10 @@ export class LocalCluster {
 
   constructor(options: ClusterOptions) {
     this.#options = options
-    this.#natsUrl = options.natsUrl
   }
 
   get natsUrl(): string {
-    return this.#natsUrl
+    return this.#options.natsUrl
   }
 
   /** Address of its web pages; undefined if they could not be served. */
@@ -126,9 +118,8 @@ export class LocalCluster {
    */
   async start(): Promise<MasterAgents> {
     const { workDirectory, masters, agents, scheduler, sharesProcess, onChange } = this.#options
-    mkdirSync(join(workDirectory, 'logs'), { recursive: true })
-    if (this.#natsUrl === '') await this.#startBrokers()
-    for (const url of this.#natsUrl.split(',')) onChange(`broker       ${url}`)
+    for (const url of withoutCredentials(this.natsUrl).split(',')) onChange(`broker       ${url}`)
+    process.env.MESETA_NATS_URL = this.natsUrl
     const ports = await Promise.all(range(agents).map(() => freePort(0)))
     const listeners = ports.map((port, index) => agentListenerAddress(index, port))
     const names = masterNames(masters)
@@ -160,7 +151,7 @@ export class LocalCluster {
     const listen = `127.0.0.1:${await freePort(this.#options.httpPort)}`
     const others = this.#options.scheduler ? [schedulerNode] : []
     try {
-      await this.#startChild(master, gatewayNode(listen, listeners), ...others)
+      await this.#startChild(master, gatewayNode(this.#options, listen, listeners), ...others)
     } catch {
       return false
     }
@@ -169,24 +160,15 @@ export class LocalCluster {
   }
 
   async #startAgents(ports: readonly number[]): Promise<void> {
-    const { agents, resources, workDirectory } = this.#options
+    const { agents, resources, machine, workDirectory } = this.#options
     const names = agentNames(agents)
     this.#resolving = await resolving(names, workDirectory)
-    const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
     await Promise.all(
       names.map((name, index) => {
         const flags = agentFlags(machine, index, agents, resources, ports[index] ?? 0)
         return this.#startChild({ name, module: 'agent', flags })
       }),
     )
-  }
-
-  async #startBrokers(): Promise<void> {
-    const { brokers: count, port, workDirectory: directory, onChange } = this.#options
-    const brokers = await Brokers.start({ count, port, directory, onChange })
-    this.#brokers = brokers
-    this.#natsUrl = brokers.url
-    if (this.#stopped !== undefined) await brokers.stop()
   }
 
   /**
@@ -200,7 +182,7 @@ export class LocalCluster {
       try {
         // A port of an agent that was taken since must not prevent the web pages either.
         const agents = attempt < gatewayAttempts ? listeners : []
-        await this.#startChild(gatewayNode(listen, agents))
+        await this.#startChild(gatewayNode(this.#options, listen, agents))
         this.#webAddress = `http://${listen}`
         return
       } catch (error) {
@@ -270,12 +252,14 @@ export class LocalCluster {
       module === 'proxy' ? warningsIn((line) => onChange(`warning: ${line}`)) : undefined
     const onText = onOutput ? (text: string) => onOutput(name, text) : ofProxy
     const logging = [`--log-level=${logLevel}`, '--log-format=json']
+    // Every user can read command lines, so an address with a login is inherited instead.
+    const natsUrl = this.natsUrl.includes('@') ? undefined : this.natsUrl
     const child = new SupervisedChild({
       name,
       command: () => [
         ...(module === 'agent' ? (this.#resolving ?? []) : []),
         ...startCommandLine(
-          { cluster, natsUrl: this.#natsUrl, credentials: natsCredentials, flags: logging },
+          { cluster, natsUrl, credentials: natsCredentials, flags: logging },
           this.#argumentsOf(first),
           ...others.map((node) => this.#argumentsOf(node)),
         ),
@@ -317,7 +301,7 @@ export class LocalCluster {
   /** A client of this cluster. Like a node, it waits for a broker that is not there yet. */
   #connect(): Promise<ClusterClient> {
     const { cluster, natsCredentials, tls, onChange } = this.#options
-    const options = { nats_url: this.#natsUrl, nats_credentials: natsCredentials, ...tls }
+    const options = { nats_url: this.natsUrl, nats_credentials: natsCredentials, ...tls }
     const [once, forEver] = [0, retryTimeoutMs].map((ms) => transportOf(options, ms))
     const transport = retryingTransport(once!, forEver!, onChange)
     return connectCluster({ ...options, cluster, request_timeout_ms: 2000 }, transport)
@@ -325,13 +309,13 @@ export class LocalCluster {
 
   /** Writes `up.json` if the processes have changed. Readers never see half a file. */
   #writeFile(): void {
-    const pids: Record<string, number> = Object.fromEntries(this.#brokers?.pids ?? [])
+    const pids: Record<string, number> = Object.fromEntries(this.#options.brokers?.pids ?? [])
     for (const [{ pid }, names] of this.#children)
       for (const name of names) if (pid !== undefined) pids[name] = pid
     const { cluster, workDirectory } = this.#options
     const content: UpFile = {
       pid: process.pid,
-      nats: this.#natsUrl,
+      nats: withoutCredentials(this.natsUrl),
       cluster,
       work_dir: workDirectory,
       pids,
@@ -344,7 +328,7 @@ export class LocalCluster {
     })
   }
 
-  /** Stops agents, masters and brokers, in this order. Nothing is left when this resolves. */
+  /** Stops the agents, and then the other nodes. Nothing is left when this resolves. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop()
     return this.#stopped
@@ -358,11 +342,10 @@ export class LocalCluster {
     await Promise.all(children.filter(isAgent).map((child) => child.stop()))
     this.#reap()
     await Promise.all(children.filter((child) => !isAgent(child)).map((child) => child.stop()))
-    await this.#brokers?.stop()
   }
 
   #reap(): void {
-    const killed = killProcessesIn(this.#options.workDirectory)
+    const killed = killTasksIn(this.#options.workDirectory)
     if (killed > 0)
       this.#options.onChange(`killed ${killed} processes of tasks that no agent could end`)
   }
@@ -370,14 +353,21 @@ export class LocalCluster {
   /** Kills everything at once. */
   kill(): void {
     for (const child of this.#children.keys()) child.kill()
-    killProcessesIn(this.#options.workDirectory)
-    this.#brokers?.kill()
+    killTasksIn(this.#options.workDirectory)
   }
 }
 
-function gatewayNode(listen: string, listeners: readonly string[]): NodeToStart {
+function gatewayNode(
+  { gatewayFlags }: ClusterOptions,
+  listen: string,
+  listeners: readonly string[],
+): NodeToStart {
   const agents = listeners.map((listener) => ['--agents', listener] as const)
-  return { name: 'gateway', module: 'gateway', flags: [['--listen', listen], ...agents] }
+  return {
+    name: 'gateway',
+    module: 'gateway',
+    flags: [['--listen', listen], ...agents, ...gatewayFlags],
+  }
 }
 
 /** Takes the log of a node in pieces, and reports the message of each warning. */

@@ -2,10 +2,10 @@
  * A cluster without a broker: all nodes run in this process, on the in-memory network. For machines
  * without nats-server; other processes cannot reach it.
  */
-import { closeSync, mkdirSync, openSync } from 'node:fs'
+import { closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import type { MasterAgents } from '../../../protocol/operator/index.ts'
-import { systemClock, systemHost, systemPorts } from '../../adapters/index.ts'
+import { systemClock, systemPorts } from '../../adapters/index.ts'
 import { memoryBroker } from '../../adapters/memory/memory-broker.ts'
 import { pinoLog } from '../../adapters/system/pino-log.ts'
 import { type ClusterClient, connectCluster } from '../../cluster/connection.ts'
@@ -15,7 +15,7 @@ import { moduleOptions } from '../../settings/path-settings.ts'
 import { childrenOf, hostModule } from '../node/host.ts'
 import { loadModule } from '../node/modules.ts'
 import type { ClusterOptions } from './cluster.ts'
-import { killProcessesIn } from './leftovers.ts'
+import { killTasksIn } from './leftovers.ts'
 import { freePort } from './occupied.ts'
 import { awaitAgents } from './ready.ts'
 import { agentFlags, agentListenerAddress, masterFlags, masterNames } from './shares.ts'
@@ -40,13 +40,11 @@ export class InProcessCluster {
 
   /** Starts everything and resolves with the agents when all have registered. */
   async start(): Promise<MasterAgents> {
-    const { workDirectory, masters, agents, onChange } = this.#options
-    mkdirSync(join(workDirectory, 'logs'), { recursive: true })
+    const { workDirectory, masters, agents, machine, onChange } = this.#options
     this.#logFile = openSync(join(workDirectory, 'logs', 'nodes.log'), 'a')
     const names = masterNames(masters)
     const flags = [...masterFlags(names), ...(this.#options.masterFlags ?? [])]
     await Promise.all(names.map((name) => this.#host('master', name, flags)))
-    const machine = { cpus: systemHost.cpus(), memoryMb: systemHost.memory() / 2 ** 20 }
     const listeners: string[] = []
     for (let index = 0; index < agents; index++) {
       const port = await freePort(0)
@@ -59,6 +57,7 @@ export class InProcessCluster {
     await this.#host('gateway', 'gateway', [
       ['--listen', listen],
       ['--agents', listeners],
+      ...this.#options.gatewayFlags,
     ])
     this.#webAddress = `http://${listen}`
     if (this.#options.scheduler) await this.#host('scheduler', 'scheduler', [])
@@ -110,11 +109,11 @@ export class InProcessCluster {
 
   async #stop(): Promise<void> {
     for (const { node } of this.#nodes.reverse()) await node.stop()
-    killProcessesIn(this.#options.workDirectory)
+    killTasksIn(this.#options.workDirectory)
     if (this.#logFile !== undefined) closeSync(this.#logFile)
   }
 
   kill(): void {
-    killProcessesIn(this.#options.workDirectory)
+    killTasksIn(this.#options.workDirectory)
   }
 }

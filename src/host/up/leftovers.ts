@@ -4,7 +4,16 @@
  * the cluster's work directory. Linux only; elsewhere nothing is found.
  */
 import { readdirSync, readlinkSync } from 'node:fs'
-import { sep } from 'node:path'
+import { join, sep } from 'node:path'
+import { attempt } from '../../base/attempt.ts'
+
+/** Spares other processes in the work directory, such as a shell in its logs. Returns their number. */
+export function killTasksIn(workDirectory: string): number {
+  const names = attempt(() => readdirSync(workDirectory)) ?? []
+  return names
+    .filter((name) => /^(?:agent-\d+|names)$/.test(name))
+    .reduce((killed, name) => killed + killProcessesIn(join(workDirectory, name)), 0)
+}
 
 /**
  * Kills every process whose working directory is in the directory, except this one. Returns their

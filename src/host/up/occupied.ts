@@ -6,20 +6,25 @@ import { CommandError } from '../../base/command-error.ts'
 import type { UpFile } from './up-file.ts'
 
 /**
- * Two clusters would consider each other's stores damaged or locked.
- * @throws CommandError CONFLICT naming the process
+ * Two clusters would consider each other's stores damaged or locked. Nodes outlast a killed `up` for a moment.
+ * @throws CommandError CONFLICT
  */
 export function refuseOccupied(directory: string): void {
-  const file = readUpFile(directory)
-  if (file === undefined) return
-  const node = Object.entries(file.pids).find(([, pid]) => worksFor(pid, directory))
-  if (node === undefined) return
-  const [name, pid] = node
-  throw new CommandError(
+  if (liveFile(directory) !== undefined) throw occupied(directory)
+}
+
+export function occupied(directory: string): CommandError {
+  const pid = liveFile(directory)?.pid
+  return new CommandError(
     'CONFLICT',
-    `the work directory ${directory} is in use by ${name} of another "meseta up" (process ${pid})`,
-    `Stop it (Ctrl-C, or kill ${file.pid}), or use another directory with --work-dir.`,
+    `the work directory ${directory} is in use by another "meseta up"${pid ? ` (process ${pid})` : ''}`,
+    'Stop that one first. For a cluster beside it, add --temporary, or give another --cluster or --work-dir.',
   )
+}
+
+function liveFile(directory: string): UpFile | undefined {
+  const file = readUpFile(directory)
+  return Object.values(file?.pids ?? {}).some((pid) => worksFor(pid, directory)) ? file : undefined
 }
 
 /** Browsers block these ports, which belong to SIP. */

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { usage } from '../../base/command-error.ts'
 import { Authority } from '../../security/broker/authority.ts'
 import { type Role, reservedClusterNames } from '../../security/broker/roles.ts'
+import { tokenFileOf } from '../../security/http/token-file.ts'
 import { Brokers, type BrokersOptions } from './brokers.ts'
 import { freePort } from './occupied.ts'
 
@@ -12,6 +13,8 @@ export interface Security {
   readonly credentials: string
   /** Configuration file for people. */
   readonly configuration: string
+  /** The file in which `meseta security token` keeps the logins for HTTP. */
+  readonly tokens: string
 }
 
 export interface SecuredBrokers extends Security {
@@ -67,6 +70,7 @@ export function makeSecurity(
   return {
     credentials: join(directory, 'credentials'),
     configuration: authority.configurationPath('admin'),
+    tokens: tokenFileOf(authority),
     config: `tls { cert_file: ${certificate}, key_file: ${key}, timeout: 10 }\n${accounts}`,
   }
 }

@@ -109,9 +109,8 @@ class Driver:
         framework_id = framework_id or env.get("MESETA_FRAMEWORK_ID") or None
         if framework_id and re.search(r"[.*>%\s]", framework_id):
             raise ValueError(f"framework_id must not have . * > % or white space: {framework_id!r}")
-        cluster = cluster or env.get("MESETA_CLUSTER") or "meseta"
-        self._login = Login(servers, credentials)
-        self._broker = Broker(self._login, cluster, framework_id)
+        self._login = Login(servers, credentials, cluster or env.get("MESETA_CLUSTER") or None)
+        self._broker = Broker(self._login, self._login.cluster, framework_id)
         self._session = Session(self._broker, self._subscription)
         self._tasks = KnownTasks()
         for task_id, agent_id in (tasks or {}).items():

@@ -10,13 +10,25 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
+from ._local import find_local_cluster, local_cluster_at
 from ._messages import Document
 
 
 class Login:
-    def __init__(self, servers: str | Sequence[str] | None, credentials: str | Path | None) -> None:
+    def __init__(
+        self,
+        servers: str | Sequence[str] | None,
+        credentials: str | Path | None,
+        cluster: str | None = None,
+    ) -> None:
         # The login in the environment is meant for its brokers, and must not reach others.
         self._env = os.environ if servers is None else {}
+        named = [self._env.get(f"MESETA_NATS_{key}") for key in ("URL", "CREDENTIALS", "CA", "CERT")]
+        if not any([servers, credentials, *named]) and (local := find_local_cluster(cluster)):
+            servers, credentials = local["nats_url"], local.get("nats_credentials")
+            cluster = local["cluster"]
+        self.cluster = cluster or "meseta"
+        self._was_local = False
         servers = servers or self._env.get("MESETA_NATS_URL") or "nats://127.0.0.1:4222"
         given = servers.split(",") if isinstance(servers, str) else servers
         texts = [text.strip() for text in given if text.strip()]
@@ -29,7 +41,14 @@ class Login:
         """The options of nats-py. Reads the files each time, because they may be replaced."""
         url = urlsplit(server)
         options: dict[str, Any] = {"servers": without_password(server)}
-        if url.password is not None:
+        address, local = local_cluster_at(server) or ("", None)
+        # When that cluster has ended, another user may listen on its port.
+        if local is None and self._was_local:
+            raise ValueError('it does not belong to your "meseta up"')
+        self._was_local = local is not None
+        if local and "token" in local:
+            options.update(servers=address, token=local["token"])
+        elif url.password is not None:
             options.update(user=unquote(url.username or ""), password=unquote(url.password))
         elif url.username:
             options["token"] = unquote(url.username)

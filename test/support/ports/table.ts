@@ -21,7 +21,7 @@ export type Attempt = (
   connection: Connection,
 ) => Promise<Outcome>
 
-export interface Port {
+export interface Port<Of = Cluster> {
   readonly name: string
   /** Its listening sockets, as `tcp 127.0.0.1:5050`, `udp ...` or `unix PATH`. */
   readonly sockets: readonly RegExp[]
@@ -31,11 +31,11 @@ export interface Port {
   readonly without?: Partial<
     Record<Credential | Connection | `${Credential} ${Connection}`, string>
   >
-  prepare(cluster: Cluster): Promise<Attempt>
+  prepare(cluster: Of): Promise<Attempt>
 }
 
 /** Tries all cases of a port. Returns a line for each wrong outcome. */
-export async function wrongOutcomes(port: Port, cluster: Cluster): Promise<string[]> {
+export async function wrongOutcomes<Of>(port: Port<Of>, cluster: Of): Promise<string[]> {
   const { without = {} } = port
   const attempt = await port.prepare(cluster)
   const cases = connections.flatMap((connection) =>

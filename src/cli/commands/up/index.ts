@@ -1,43 +1,51 @@
 /** `meseta up`: runs a whole cluster on this machine until Ctrl-C. */
 
-import { chmodSync, mkdtempSync, realpathSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import Type from 'typebox'
 import { preemptionFlags, preemptionOverrides } from '../../../../protocol/preemption.ts'
-import { defaultCluster } from '../../../../protocol/subjects.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { downloadBroker } from '../../../adapters/nats/broker-cache.mjs'
+import { withToken } from '../../../adapters/nats/local-clusters.ts'
 import { findNatsServer } from '../../../adapters/nats/nats-server.ts'
-import { removeTreeSync } from '../../../adapters/storage/remove-tree.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'
 import { CommandError, exitCodes, usage } from '../../../base/command-error.ts'
 import { onSignals } from '../../../base/signals.ts'
 import { bundle } from '../../../bundled.ts'
 import { checkCluster, transportOf } from '../../../cluster/connection.ts'
-import { temporaryPrefix } from '../../../cluster/temporary.ts'
-import { makeWritable } from '../../../host/node/host.ts'
+import { callerName } from '../../../cluster/unix-user.ts'
 import { type ClusterOptions, LocalCluster } from '../../../host/up/cluster.ts'
-import { hostsLine } from '../../../host/up/host-names.ts'
 import { InProcessCluster } from '../../../host/up/in-process.ts'
-import { portTaken, refuseOccupied } from '../../../host/up/occupied.ts'
+import { portTaken } from '../../../host/up/occupied.ts'
+import { type OwnBrokers, startOwnBrokers } from '../../../host/up/own-brokers.ts'
 import { pathWithOwnNode } from '../../../host/up/own-node.ts'
-import { type SecuredBrokers, startSecured } from '../../../host/up/secure.ts'
-import { agentNames, masterNames, resourcesOf } from '../../../host/up/shares.ts'
+import { admitOverHttp, keepOutputPrivate, newSecret } from '../../../host/up/secret.ts'
+import { resourcesOf } from '../../../host/up/shares.ts'
+import {
+  chooseSizes,
+  type Sizes,
+  startAnew,
+  storedSizes,
+  storeSizes,
+} from '../../../host/up/sizes.ts'
+import {
+  leaveWorkDirectory,
+  takeWorkDirectory,
+  type WorkDirectory,
+} from '../../../host/up/work-directory.ts'
 import { resourceWarnings } from '../../../resources/index.ts'
+import { httpCredentialsFile } from '../../../security/http/token-file.ts'
+import { localConnection } from '../../../settings/local-cluster.ts'
 import * as option from '../../../settings/option.ts'
 import { resolveSettings, type Sources, section, type Values } from '../../../settings/settings.ts'
-import {
-  connectionSettings,
-  defaultNatsUrl,
-  logSettings,
-} from '../../../settings/shared-settings.ts'
+import { connectionSettings, logSettings } from '../../../settings/shared-settings.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { command } from '../../options/command.ts'
 import { warnOfIgnored } from '../../options/ignored-flags.ts'
+import { announce } from './announcement.ts'
 import { runDemo } from './demo.ts'
 
 const defaultHttpPort = 5050
+const sizeKeys = ['masters', 'agents', 'resources'] as const
 
 const own = {
   nats_url: option.text('use this broker instead of starting one', 'URL', {
@@ -75,10 +83,13 @@ const own = {
   secure: option.flag(
     'use TLS, and credentials with minimal permissions for each node. Each start replaces all credentials',
   ),
+  open: option.flag('ask for no login: every user of this machine can then run commands as you'),
   work_dir: option.text(
-    'directory for all data (default: a temporary directory, removed at the end)',
+    'directory for all data (default: ~/.local/state/meseta/up/CLUSTER; for root, /var/lib/meseta-up/CLUSTER)',
     'DIR',
   ),
+  temporary: option.flag('use a temporary work directory, and delete it at the end'),
+  reset: option.flag('first delete all data in the work directory, including storage and secrets'),
   processes: Type.Enum(['auto', 'shared', 'separate'], {
     description:
       'whether master, scheduler and gateway share a process, which saves memory; auto: they do with one master and no --work-dir',
@@ -88,7 +99,9 @@ const own = {
     'if there is no nats-server, download and verify one, into ~/.cache/meseta',
   ),
   demo: option.flag('run a dozen commands as tasks and show their progress'),
-  once: option.flag('stop when the cluster is up or the demo has ended'),
+  once: option.flag(
+    'stop when the cluster is up or the demo has ended; without --work-dir, keep nothing',
+  ),
   verbose: option.flag('show the logs of all nodes'),
 }
 const shared = {
@@ -107,7 +120,7 @@ export const upCommand = command({
   name: 'up',
   summary: 'Start a whole cluster on this machine, until Ctrl-C.',
   about:
-    'Starts nats-server on loopback (unless --nats is given), masters, agents and the scheduler of services and jobs. A proxy starts on loopback as soon as a service has a route, unless one is running. A process that dies is restarted. To kill or stop each node by itself, use --processes separate. Ctrl-C stops everything, including tasks. DIR/up.json contains the process ids, DIR/logs/ the logs. Without nats-server, all nodes run in one process.',
+    'Starts nats-server on loopback (unless --nats is given), masters, agents and the scheduler of services and jobs. A proxy starts on loopback as soon as a service has a route, unless one is running. A process that dies is restarted. To kill or stop each node by itself, use --processes separate. Only you get in, and your commands and programs find the cluster by themselves. Ctrl-C stops everything, including tasks. The next start continues with the same data, masters, agents and resources. DIR/up.json contains the process ids, DIR/logs/ the logs. Without nats-server, all nodes run in one process.',
   examples: [
     ['meseta up', 'a broker, a master and three agents'],
     ['meseta up --demo', 'the same, with example tasks'],
@@ -115,26 +128,29 @@ export const upCommand = command({
       'meseta up --demo --once',
       'run the demo, print the results and stop; exits with 0 if all tasks succeeded',
     ],
-    ['meseta up --masters 3 --brokers 3', 'tolerates the loss of a master and a broker'],
-    ['meseta up --secure', 'with TLS and logins'],
-    ['meseta up --agents 1 --resources "cpus:2;mem:1024"', 'one agent with these resources'],
+    ['meseta up --reset', 'forget all services and their data'],
+    [
+      'meseta up --temporary --masters 3 --brokers 3',
+      'tolerates the loss of a master and a broker',
+    ],
+    ['meseta up --secure', 'with TLS, and a login for each node'],
+    [
+      'meseta up --cluster small --agents 1 --resources "cpus:2;mem:1024"',
+      'a second cluster, with one agent',
+    ],
   ],
   shared,
   own,
-  run({ options, sources, terminal }) {
-    if (options.nats_url === '')
-      warnOfIgnored(
-        { sources, terminal },
-        ['--nats-ca', '--nats-cert', '--nats-key'],
-        'without --nats',
-      )
-    const isGiven =
-      sources.flags.has('--nats-credentials') || sources.env.MESETA_NATS_CREDENTIALS !== undefined
-    if (isGiven || options.nats_url !== '' || options.nats_credentials === '')
-      return up(options, terminal, sources)
-    // The login in the configuration file is for another broker. The nodes would read it too.
-    process.env.MESETA_NATS_CREDENTIALS = ''
-    return up({ ...options, nats_credentials: '' }, terminal, sources)
+  run({ options, sources: given, terminal }) {
+    // This process changes its own variables for the nodes.
+    const sources = { ...given, env: { ...given.env } }
+    if (options.nats_url !== '') return up(options, terminal, sources)
+    const logins = ['--nats-credentials', '--nats-ca', '--nats-cert', '--nats-key']
+    warnOfIgnored({ sources, terminal }, logins, 'without --nats')
+    // A configured login is for another broker. The nodes would read it too.
+    for (const name of ['CREDENTIALS', 'CA', 'CERT', 'KEY']) process.env[`MESETA_NATS_${name}`] = ''
+    const withoutLogin = { nats_credentials: '', nats_ca: '', nats_cert: '', nats_key: '' }
+    return up({ ...options, ...withoutLogin }, terminal, sources)
   },
 })
 
@@ -152,34 +168,74 @@ async function up(options: UpOptions, terminal: Terminal, sources: Sources): Pro
   checkCluster(options.cluster)
   for (const warning of resourceWarnings(resourcesOf(options.resources)))
     terminal.note(`warning: --resources: ${warning}`)
-  const directory = workDirectory(options.work_dir)
-  refuseOccupied(directory.path)
+  if (options.secure && (options.nats_url !== '' || options.open))
+    throw usage(`--secure: cannot be combined with ${options.open ? '--open' : '--nats'}`)
+  const directory = takeWorkDirectory(options, sources.env)
+  try {
+    const given = sizeKeys.filter((key) => isSet('up', key, sources))
+    const sizes = chooseSizes(
+      directory.path,
+      Object.fromEntries(given.map((key) => [key, options[key]])),
+      options,
+    )
+    return await runIn(directory, sizes, { ...options, ...sizes }, terminal, sources)
+  } finally {
+    leaveWorkDirectory(directory)
+  }
+}
+
+async function runIn(
+  directory: WorkDirectory,
+  sizes: Sizes,
+  options: UpOptions,
+  terminal: Terminal,
+  sources: Sources,
+): Promise<number> {
   giveTasksOwnNode(directory.path, sources, terminal)
   await notePort(options, terminal)
   await noteHttpPort(options, terminal)
-  const secured = options.secure ? await secure(options, directory.path, terminal) : undefined
-  const cluster = makeCluster(optionsWith(options, secured), directory.path, terminal)
+  const secret = options.open ? undefined : newSecret()
+  if (secret === undefined)
+    terminal.note(
+      `warning: with --open, every user of this machine can run commands as ${callerName()}, and read the cluster's data`,
+    )
+  else keepOutputPrivate()
+  const own = await startBrokers(options, directory.path, secret, terminal)
+  giveTasksLogin(own, sources)
+  const tokens = own?.tokens ?? join(directory.path, httpCredentialsFile)
+  const httpToken = isSet('gateway', 'http_credentials', sources) ? undefined : secret
+  const gatewayFlags = httpToken === undefined ? [] : guardGateway(tokens, httpToken)
+  const settings = {
+    ...settingsOf(options, own, terminal),
+    ...sizes,
+    workDirectory: directory.path,
+    gatewayFlags,
+  }
+  const cluster = makeCluster(settings, terminal)
   const stopSignal = interruption(terminal, () => {
     cluster.kill()
-    secured?.brokers.kill()
-    remove(directory)
+    own?.kill()
+    leaveWorkDirectory(directory)
   })
   if (!options.once) terminal.useAsLog?.()
   try {
-    const started = cluster.start()
+    const isResumed = storedSizes(directory.path).agents !== undefined
+    const started = cluster.start().catch((error: unknown) => {
+      throw isResumed ? withReset(error) : error
+    })
     // Its failure matters only while it is waited for.
     started.catch(() => undefined)
     const agents = await Promise.race([started, stopSignal])
     if (typeof agents === 'string') return exitCodes.ok
-    announce(cluster, options, directory, secured?.configuration, terminal)
+    storeSizes(directory.path, sizes)
+    const found = localConnection({ ...sources, flags: new Map() })
+    const isDefault = own !== undefined && found?.nats_url === own.access.nats_url
+    const facts = { name: options.cluster, agents: options.agents, stays: !options.once }
+    announce({ ...facts, cluster, directory, access: own?.access, httpToken, isDefault }, terminal)
     let code: number = exitCodes.ok
     if (options.demo) {
-      const demo = runDemo({
-        ports: portsFor(cluster, optionsWith(options, secured)),
-        cluster: options.cluster,
-        agents,
-        terminal,
-      })
+      const ports = portsFor(cluster, settings)
+      const demo = runDemo({ ports, cluster: options.cluster, agents, terminal })
       demo.catch(() => undefined)
       const outcome = await Promise.race([demo, stopSignal])
       if (typeof outcome === 'string') return exitCodes.ok
@@ -192,57 +248,68 @@ async function up(options: UpOptions, terminal: Terminal, sources: Sources): Pro
   } finally {
     terminal.out('stopping ...\n')
     await cluster.stop()
-    await secured?.brokers.stop()
-    remove(directory)
+    await own?.stop()
     terminal.out('stopped\n')
   }
 }
 
-/** Starts the brokers of `--secure`. */
-async function secure(
+/** Whether the user has given a setting of a command or a module. */
+function isSet(name: string, key: string, sources: Sources): boolean {
+  const setting = section(name, Type.Object({ [key]: Type.Optional(Type.Unknown()) }))
+  return (resolveSettings(setting, sources)[key] ?? '') !== ''
+}
+
+/** A node may refuse what an earlier start has stored, as an agent does whose resources have shrunk. */
+function withReset(error: unknown): unknown {
+  if (!(error instanceof CommandError) || error.code !== 'START_FAILED') return error
+  const advice = `${error.advice}\n  This cluster has run before. ${startAnew}`
+  return new CommandError(error.code, error.message, advice, { cause: error.cause })
+}
+
+/** Undefined with `--nats`, or without nats-server. */
+async function startBrokers(
   options: UpOptions,
   directory: string,
+  secret: string | undefined,
   terminal: Terminal,
-): Promise<SecuredBrokers> {
-  const { nats_url, nats_credentials, cluster, brokers: count, port, masters, agents } = options
-  if (nats_url !== '' || nats_credentials !== '')
-    throw usage('--secure: starts its own brokers and cannot be combined with --nats')
+): Promise<OwnBrokers | undefined> {
+  if (options.nats_url !== '' || !(hasBroker(options) || options.secure)) return undefined
   // Masters inherit it.
-  process.env.MESETA_MASTER_AUTHENTICATE = 'true'
-  return startSecured({
-    cluster,
+  if (options.secure) process.env.MESETA_MASTER_AUTHENTICATE = 'true'
+  return startOwnBrokers({
+    ...options,
+    count: options.brokers,
     directory,
-    count,
-    port,
-    masters: masterNames(masters),
-    agents: agentNames(agents),
+    secret,
+    env: terminal.env,
     onChange: (line) => terminal.out(`${line}\n`),
+    warn: (problem) => terminal.note(`warning: ${problem}`),
   })
 }
 
-/** The cluster finds its brokers there. */
-function optionsWith(options: UpOptions, secured: SecuredBrokers | undefined): UpOptions {
-  if (secured === undefined) return options
-  return { ...options, nats_url: secured.url, nats_credentials: secured.credentials }
+/** Agents inherit this address, and give it only to custom executors and to tasks with a login. */
+function giveTasksLogin(own: OwnBrokers | undefined, sources: Sources): void {
+  if (own?.access.token === undefined) return
+  if (!isSet('agent', 'nats_url', sources))
+    process.env.MESETA_AGENT_NATS_URL = withToken(own.access.nats_url, own.access.token)
 }
 
-/** Removes a temporary directory; one that the user named stays. */
-function remove({ path, temporary }: WorkDirectory): void {
-  if (temporary) removeTreeSync(path)
+/** Returns the gateway's flags. */
+function guardGateway(tokens: string, secret: string): ClusterOptions['gatewayFlags'] {
+  admitOverHttp(tokens, secret)
+  process.env.MESETA_AGENT_EXECUTOR_TOKEN = secret
+  return [
+    ['--http-credentials', tokens],
+    ['--executor-logins', 'always'],
+  ]
 }
 
-/**
- * The broker then uses another port, and `meseta status` without `--nats` would show another
- * cluster.
- */
+/** The broker then uses another port, which programs with a fixed address miss. */
 async function notePort({ nats_url, port }: UpOptions, terminal: Terminal): Promise<void> {
   if (nats_url !== '' || port === 0 || findNatsServer() === undefined) return
   const taken = await portTaken(port)
   if (taken === undefined) return
-  terminal.note(
-    `warning: ${taken}; this cluster's broker uses another port.\n` +
-      `  To use a broker that runs there: meseta up --nats nats://127.0.0.1:${port}`,
-  )
+  terminal.note(`${taken}; this cluster's broker uses another port.`)
 }
 
 /** Only for a port that was asked for: programs may expect the APIs there. */
@@ -258,9 +325,7 @@ function sharesProcess({ processes, masters, work_dir }: UpOptions): boolean {
 
 /** The agents inherit the setting, unless the user has chosen the variables of tasks. */
 function giveTasksOwnNode(directory: string, sources: Sources, terminal: Terminal): void {
-  const setting = Type.Object({ executor_environment_variables: option.text('', 'JSON') })
-  if (resolveSettings(section('agent', setting), sources).executor_environment_variables !== '')
-    return
+  if (isSet('agent', 'executor_environment_variables', sources)) return
   const PATH = pathWithOwnNode(sources.env.PATH ?? '', directory, (line) => terminal.note(line))
   if (PATH !== undefined)
     process.env.MESETA_AGENT_EXECUTOR_ENVIRONMENT_VARIABLES = JSON.stringify({ PATH })
@@ -270,19 +335,20 @@ function hasBroker({ nats_url }: UpOptions): boolean {
   return nats_url !== '' || findNatsServer() !== undefined
 }
 
-function makeCluster(options: UpOptions, path: string, terminal: Terminal): Cluster {
+function settingsOf(
+  options: UpOptions,
+  own: OwnBrokers | undefined,
+  terminal: Terminal,
+): Omit<ClusterOptions, keyof Sizes | 'workDirectory' | 'gatewayFlags'> {
+  const { nats_ca = '', nats_cert = '', nats_key = '' } = options
   const { color } = terminal
-  const settings: ClusterOptions = {
+  return {
     cluster: options.cluster,
-    natsUrl: options.nats_url,
-    natsCredentials: options.nats_credentials,
-    tls: tlsOf(options),
-    brokers: options.brokers,
-    port: options.port,
+    natsUrl: own?.access.nats_url ?? options.nats_url,
+    natsCredentials: own?.credentials ?? options.nats_credentials,
+    tls: { nats_ca, nats_cert, nats_key },
+    brokers: own?.brokers,
     httpPort: options.http_port,
-    masters: options.masters,
-    agents: options.agents,
-    resources: options.resources,
     masterFlags: [
       ...preemptionFlags(options),
       ...(options.exclusive_offers ? [['--exclusive-offers', 'true'] as const] : []),
@@ -290,7 +356,6 @@ function makeCluster(options: UpOptions, path: string, terminal: Terminal): Clus
     // With `--once` there is no time to use it.
     scheduler: !options.once,
     sharesProcess: sharesProcess(options),
-    workDirectory: path,
     logLevel: options.log_level,
     onChange: (line) => terminal.out(`${line}\n`),
     ...(options.verbose && {
@@ -298,7 +363,10 @@ function makeCluster(options: UpOptions, path: string, terminal: Terminal): Clus
         terminal.err(text.replaceAll(/^(?=.)/gm, `${color.dim(node)} `)),
     }),
   }
-  if (hasBroker(options)) return new LocalCluster(settings)
+}
+
+function makeCluster(settings: ClusterOptions, terminal: Terminal): Cluster {
+  if (settings.natsUrl !== '') return new LocalCluster(settings)
   terminal.note(
     'There is no nats-server on this machine, so all nodes run in this process on an in-memory\n' +
       'network: other commands and frameworks cannot reach them. For a real cluster add --install-broker,\n' +
@@ -307,80 +375,11 @@ function makeCluster(options: UpOptions, path: string, terminal: Terminal): Clus
   return new InProcessCluster(settings)
 }
 
-interface WorkDirectory {
-  readonly path: string
-  readonly temporary: boolean
-}
-
-/** Without symbolic links: tasks are recognised by it. */
-function workDirectory(given: string): WorkDirectory {
-  if (given === '') {
-    const path = realpathSync(mkdtempSync(join(tmpdir(), temporaryPrefix)))
-    // Tasks of other users must be able to enter their sandboxes.
-    chmodSync(path, 0o711)
-    return { path, temporary: true }
-  }
-  try {
-    const path = resolve(given)
-    makeWritable(path)
-    return { path: realpathSync(path), temporary: false }
-  } catch (error) {
-    throw usage(`--work-dir: ${(error as Error).message}`, 'Use a writable directory.')
-  }
-}
-
-/** They are for the broker in `--nats`, not for one that this command starts. */
-function tlsOf({ nats_url, secure, nats_ca = '', nats_cert = '', nats_key = '' }: UpOptions) {
-  return nats_url === '' || secure ? {} : { nats_ca, nats_cert, nats_key }
-}
-
-function portsFor(cluster: Cluster, options: UpOptions): ReturnType<typeof systemPorts> {
+function portsFor(cluster: Cluster, settings: ClusterOptions): ReturnType<typeof systemPorts> {
   if (cluster instanceof InProcessCluster) return cluster.ports('demo')
-  const transport = transportOf({
-    nats_url: cluster.natsUrl,
-    nats_credentials: options.nats_credentials,
-    ...tlsOf(options),
-  })
+  const { natsUrl: nats_url, natsCredentials: nats_credentials, tls } = settings
+  const transport = transportOf({ nats_url, nats_credentials, ...tls })
   return systemPorts({ transport, log: pinoLog({ level: 'error' }) })
-}
-
-function announce(
-  cluster: Cluster,
-  { cluster: name, agents }: UpOptions,
-  { path, temporary }: WorkDirectory,
-  configuration: string | undefined,
-  { out, color, env }: Terminal,
-): void {
-  const lines = ['', color.bold(`The cluster ${name} is up.`)]
-  if (cluster.webAddress !== undefined)
-    lines.push(`  web pages  ${color.bold(cluster.webAddress)}  (open it in a browser)`)
-  if (cluster.webAddress !== undefined && configuration !== undefined)
-    lines.push('             by default they and the HTTP APIs ask for no login')
-  if (cluster instanceof LocalCluster)
-    lines.push(`  NATS       ${cluster.natsUrl.replaceAll(',', ', ')}`)
-  lines.push(`  work dir   ${path}${temporary ? ' (removed at the end)' : ''}`)
-  lines.push(`  logs       ${join(path, 'logs')}`)
-  if (cluster instanceof LocalCluster && !cluster.resolvesAgents)
-    lines.push(
-      `  For tasks to resolve their hosts, add to /etc/hosts: ${hostsLine(agentNames(agents))}`,
-    )
-  lines.push('')
-  if (cluster instanceof LocalCluster) {
-    const nats = cluster.natsUrl === defaultNatsUrl ? '' : ` --nats ${cluster.natsUrl}`
-    const place = `${nats}${name === defaultCluster ? '' : ` --cluster ${name}`}`
-    const flags = configuration === undefined ? place : ''
-    // After `npm start` or `npx meseta up`, the command is not on the shell's path.
-    const meseta = env.npm_command === undefined ? 'meseta' : 'npx meseta'
-    lines.push(
-      'Try, in another terminal:',
-      ...(configuration === undefined ? [] : [`  export MESETA_CONFIG=${configuration}`]),
-      `  ${meseta} status${flags}`,
-      `  ${meseta} run${flags} -- sh -c 'echo hello from $MESOS_TASK_ID'`,
-      `  ${meseta} service run${flags} --port http web 'python3 -m http.server $PORT'`,
-      '',
-    )
-  }
-  out(`${lines.join('\n')}\n`)
 }
 
 /**

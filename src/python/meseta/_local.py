@@ -1,0 +1,74 @@
+"""Finds the clusters that `meseta up` runs for this user, as local-clusters.ts does."""
+
+import contextlib
+import json
+import os
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from ._messages import Document
+
+SUDO_RECORDS = Path("/var/run/meseta-up")
+
+
+def find_local_cluster(name: str | None) -> Document | None:
+    """Without a name: the oldest with the default name, or else the oldest."""
+    # A program of systemd that restarts meanwhile must stay in its own cluster.
+    running = [] if os.environ.get("NOTIFY_SOCKET") else _running()
+    named = [each for each in running if each["cluster"] == (name or "meseta")]
+    return next(iter(named if name else named + running), None)
+
+
+def local_cluster_at(server: str) -> tuple[str, Document] | None:
+    """The cluster with a broker there, and that broker's own address."""
+    url = urlsplit(server)
+    if url.hostname in ("127.0.0.1", "localhost"):
+        for record in _running():
+            for address in record["nats_url"].split(","):
+                if urlsplit(address).port == (url.port or 4222):
+                    return address, record
+    return None
+
+
+def _running() -> list[Document]:
+    directories = (_up_directory() / ".running", SUDO_RECORDS)
+    records = []
+    for path in (path for directory in directories for path in directory.glob("*.json")):
+        with contextlib.suppress(OSError, ValueError, KeyError):
+            with open(os.open(path, os.O_RDONLY | os.O_NONBLOCK)) as file:
+                # Another user's record would lead to that user's broker.
+                is_own = os.fstat(file.fileno()).st_uid == os.getuid()
+                record = json.load(file)
+            if is_own and record["scope"] == _own_scope() and _is_running(record):
+                records.append(record)
+    return sorted(records, key=lambda record: int(record["start"] or 0))
+
+
+def _up_directory() -> Path:
+    state = Path(os.environ.get("XDG_STATE_HOME", ""))
+    is_root = os.getuid() == 0
+    if state.is_absolute() and not (is_root and state.exists() and state.stat().st_uid != 0):
+        return state / "meseta/up"
+    if is_root:
+        return Path("/var/lib/meseta-up")
+    return Path(os.path.expanduser("~/.local/state/meseta/up"))
+
+
+def _is_running(record: Document) -> bool:
+    with contextlib.suppress(OSError):
+        fields = Path(f"/proc/{record['pid']}/stat").read_text().rpartition(")")[2].split()
+        return fields[0] != "Z" and fields[19] == str(record["start"])
+    # /proc may be missing, or hide the processes of root.
+    try:
+        os.kill(record["pid"], 0)
+    except OSError as error:
+        return isinstance(error, PermissionError)
+    return True
+
+
+def _own_scope() -> str:
+    try:
+        boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+        return " ".join([boot, *(os.readlink(f"/proc/self/ns/{kind}") for kind in ("net", "pid"))])
+    except OSError:
+        return ""
