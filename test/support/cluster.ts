@@ -69,6 +69,7 @@ const testAgentFlags: Flags = {
   'update-retry-min-ms': 500,
   'update-retry-max-ms': 2000,
   'executor-shutdown-grace-ms': 1000,
+  'stop-grace-max-ms': 1000,
   'executor-reregistration-timeout-ms': 1000,
   'kill-tasks-on-stop': true,
 }

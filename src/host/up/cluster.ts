@@ -21,6 +21,7 @@ import {
   transportOf,
 } from '../../cluster/connection.ts'
 import { nodesWith } from '../../cluster/nodes.ts'
+import { agentStopMs } from '../files/programs.ts'
 import { retryingTransport, retryTimeoutMs } from '../node/host.ts'
 import { SupervisedChild } from '../processes/child.ts'
 import { type NodeArguments, startCommandLine } from '../processes/command-lines.ts'
@@ -73,7 +74,7 @@ const gatewayAttempts = 3
 /** Not the default of proxies, so that users can start their own, or give a route that port. */
 const proxyPorts = { http: 5080, tls: 5443 }
 const proxyAttempts = 3
-/** Time for agents to end their tasks first: the grace period and a little more. */
+/** For nodes other than agents, which wait for the grace periods of their tasks. */
 const stopMs = 15_000
 
 export class LocalCluster {
@@ -265,7 +266,7 @@ export class LocalCluster {
         ),
       ],
       logPath: this.logPath(name),
-      stopMs,
+      stopMs: module === 'agent' ? agentStopMs : stopMs,
       onChange,
       ...(onText && { onOutput: onText }),
     })
