@@ -204,7 +204,8 @@ async function runIn(
   giveTasksLogin(own, sources)
   const tokens = own?.tokens ?? join(directory.path, httpCredentialsFile)
   const httpToken = isSet('gateway', 'http_credentials', sources) ? undefined : secret
-  const gatewayFlags = httpToken === undefined ? [] : guardGateway(tokens, httpToken)
+  const open = options.open ? [['--open', 'true'] as const] : []
+  const gatewayFlags = httpToken === undefined ? open : guardGateway(tokens, httpToken)
   const settings = {
     ...settingsOf(options, own, terminal),
     ...sizes,
