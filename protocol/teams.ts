@@ -104,8 +104,13 @@ export const loginTags = {
   member: 'member',
   /** It comes from `meseta team member`, which also renews it. */
   team: 'team',
-  /** A framework's login that runs tasks as `nobody` and mounts nothing, unless a rule allows more. */
+  /**
+   * Its holder has only what somebody has named. A framework runs tasks as `nobody` and mounts nothing,
+   * unless a rule allows more, and a gateway lends it to nobody without a login, unless it has `--open`.
+   */
   restricted: 'restricted',
   /** A read-only token for HTTP that reads nothing but metrics and targets. */
   metrics: 'metrics',
+  /** The same for the routes of services. */
+  routes: 'routes',
 } as const

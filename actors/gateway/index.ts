@@ -255,8 +255,8 @@ export default nodeModule({
   name: 'gateway',
   summary: "Serves Mesos' operator and scheduler APIs over HTTP.",
   options: GatewayOptions,
-  async children(options, { ports, addCheck }: HostContext & DaemonContext) {
-    checkExposure(options)
+  async children(options, { ports, addCheck, ownTags }: HostContext & DaemonContext) {
+    checkExposure(options, ownTags)
     await readLogins(options.http_credentials, ports.disk)
     const limits = limitsOf(options, await readTls(options, ports.disk))
     await tryAddress(ports.http, parseListen(options.listen), '--listen', limits)

@@ -1,6 +1,7 @@
 /** The options of a gateway. */
 import Type, { type Static } from 'typebox'
 import { MesetaError } from '../../protocol/errors.ts'
+import { loginTags } from '../../protocol/teams.ts'
 import { hostPortText, parseHostPort } from '../../src/base/input/address.ts'
 import { isIpAddress } from '../../src/base/input/ip-address.ts'
 import { isLoopback } from '../../src/security/servers/server.ts'
@@ -27,14 +28,14 @@ export const GatewayOptions = Type.Object({
   http_credentials: Type.String({
     default: '',
     description:
-      'credentials for HTTP: a file of "meseta security token", or Mesos\' credentials in JSON (default: no login, which needs a loopback address or --open)',
+      'credentials for HTTP: a file of "meseta security token", or Mesos\' credentials in JSON; required beyond loopback and in a cluster with logins, unless --open is given',
     placeholder: 'FILE',
     path: true,
   }),
   open: Type.Optional(
     Type.Boolean({
       description:
-        'without --http-credentials, let everybody who reaches the gateway over the network run commands on all agents',
+        'without --http-credentials, let everybody who reaches the gateway run commands on all agents',
     }),
   ),
   acls: Type.String({
@@ -98,15 +99,22 @@ export function parseAgentListeners(texts: readonly string[]): AgentListener[] {
   })
 }
 
-/** @throws MesetaError USAGE if other hosts could use the gateway without a login, and nobody has asked for that */
-export function checkExposure({ listen, agents, http_credentials, open }: GatewayOptions): void {
+/**
+ * @param ownTags of the gateway's login at the brokers
+ * @throws MesetaError USAGE if the gateway would admit strangers, and nobody has asked for that
+ */
+export function checkExposure(options: GatewayOptions, ownTags: readonly string[] = []): void {
+  const { listen, agents, http_credentials, open } = options
   if (open || http_credentials.trim() !== '') return
   const all = [parseListen(listen), ...parseAgentListeners(agents).map(({ address }) => address)]
   const exposed = all.find(({ host }) => !isLoopback(host))
-  if (exposed === undefined) return
+  if (exposed === undefined && !ownTags.includes(loginTags.restricted)) return
+  const strangers = exposed
+    ? `everybody who reaches ${hostPortText(exposed.host, exposed.port)}`
+    : 'every user and task of this host'
   const problem =
-    `without logins, everybody who reaches ${hostPortText(exposed.host, exposed.port)} could run commands on all agents. ` +
-    'Give the gateway --http-credentials with the file of "meseta security token", or add --open if you trust that network'
+    `without logins, ${strangers} could run commands on all agents. ` +
+    'Give the gateway --http-credentials with the file of "meseta security token", or add --open if you trust them'
   throw new MesetaError('USAGE', { problem })
 }
 

@@ -13,6 +13,7 @@ const credentials = [
   { principal: 'ops', secret: 'ops' },
   { principal: 'screen', secret: 'screen', read_only: true },
   { principal: 'prometheus', secret: 'prometheus', read_only: true, tags: ['metrics'] },
+  { principal: 'traefik', secret: 'traefik', read_only: true, tags: ['routes'] },
   { principal: 'ann', secret: 'ann', tags: ['member'] },
 ]
 
@@ -20,7 +21,10 @@ const optionsWith = (given: object): GatewayOptions =>
   Value.Default(GatewayOptions, given) as GatewayOptions
 
 async function cluster() {
-  const w = await WorkWorld.start({ agents: 1 })
+  const w = await WorkWorld.start({
+    agents: 1,
+    agent: { executor_environment_variables: JSON.stringify({ FOR_ALL: password }) },
+  })
   const { world } = w
   const ports = world.ports('g')
   const options = optionsWith({ http_credentials: JSON.stringify({ credentials }) })
@@ -74,7 +78,7 @@ test('a read-only token sees the names of variables, and their values on no page
   await start()
   const calls = ['GET_STATE', 'GET_TASKS', 'GET_EXECUTORS', 'GET_FRAMEWORKS']
   const pages = [
-    ...['/state', '/tasks', '/frameworks', `${agent}/state`, '/api/v1 SUBSCRIBE'],
+    ...['/state', '/tasks', '/frameworks', `${agent}/state`, `${agent}/flags`, '/api/v1 SUBSCRIBE'],
     ...['/v2/apps', '/v2/apps/db', '/v2/apps/db/versions', '/v2/groups?embed=group.apps'],
     ...['/ui/live?at=/services/db', '/ui/live?at=/services/web'],
     ...calls.flatMap((type) => [`/api/v1 ${type}`, `${agent}/api/v1 ${type}`]),
@@ -89,7 +93,7 @@ test('a read-only token sees the names of variables, and their values on no page
     assert.is(shown.includes('PASSWORD'), whole.includes('PASSWORD'), page)
     if (whole.includes(password)) revealing.push(page)
   }
-  for (const page of [`${agent}/state`, `${agent}/api/v1 GET_TASKS`, '/v2/apps'])
+  for (const page of [`${agent}/state`, `${agent}/flags`, `${agent}/api/v1 GET_TASKS`, '/v2/apps'])
     assert.ok(revealing.includes(page), page)
   await w.stop()
 })
@@ -110,7 +114,7 @@ test('neither does it see them in events', async () => {
   await w.stop()
 })
 
-test('a token for metrics reads metrics and targets, and nothing else', async () => {
+test('a token for metrics or routes reads those, and nothing else', async () => {
   const { w, open, agent } = await cluster()
   const allowed = ['/metrics', '/metrics/snapshot', '/prometheus/targets', `${agent}/metrics`]
   for (const page of allowed) assert.is((await open('prometheus', page)).status, 200, page)
@@ -119,6 +123,9 @@ test('a token for metrics reads metrics and targets, and nothing else', async ()
     ...['/state', '/files/browse?path=/', '/containers'].map((path) => agent + path),
   ]
   for (const page of refused) assert.is((await open('prometheus', page)).status, 403, page)
+  assert.is((await open('traefik', '/traefik')).status, 200)
+  for (const page of ['/state', '/metrics'])
+    assert.is((await open('traefik', page)).status, 403, page)
   await w.stop()
 })
 
@@ -143,6 +150,11 @@ test('other hosts reach a gateway only with logins, or with --open', () => {
   }
   for (const listen of ['127.0.0.1:5050', '[::1]:5050', 'localhost:5050'])
     checkExposure(optionsWith({ listen }))
+})
+
+test("a gateway lends a new login of the cluster to its host's users only with --open", () => {
+  assert.throws(() => checkExposure(optionsWith({}), ['restricted']), /every user and task/)
+  checkExposure(optionsWith({ open: true }), ['restricted'])
 })
 
 test.run()

@@ -81,4 +81,12 @@ test('it cannot act for the subscription of an older login of its name', async (
   await m.stop()
 })
 
+test('it does not gain the rights of a framework from before there were logins', async () => {
+  const m = await secured()
+  const info = { id: { value: 'shop' }, role: 'ads' }
+  await m.framework(info)
+  assert.is((await m.framework(info, { login: 'shop' })).answer.error?.code, 'DENIED')
+  await m.stop()
+})
+
 test.run()

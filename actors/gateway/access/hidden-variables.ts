@@ -21,8 +21,13 @@ function hiddenIn(value: unknown): unknown {
     return items.every((item, index) => item === value[index]) ? value : items
   }
   if (!isTable(value)) return value
+  if (isFlagWithVariables(value)) return { ...value, value: hiddenValue }
   const fields = Object.entries(value).map(([key, given]) => [key, fieldOf(key, given)] as const)
   return fields.every(([key, shown]) => shown === value[key]) ? value : Object.fromEntries(fields)
+}
+
+function isFlagWithVariables({ name, value }: Table): boolean {
+  return name === 'executor_environment_variables' && value !== ''
 }
 
 function fieldOf(key: string, given: unknown): unknown {

@@ -1,7 +1,7 @@
 /**
  * Who may use a gateway. Without `--http-credentials`, everybody who can reach it. The principal of
  * a login is passed on to the masters, whose ACLs decide. Here only read-only logins and tokens for
- * metrics are restricted.
+ * one scope are restricted.
  */
 
 import { type Failure, MesetaError } from '../../../protocol/errors.ts'
@@ -153,13 +153,14 @@ export function requiredAccessLevel({ url, method, headers }: Request): AccessLe
   const isCall = wires.some((wire) => wire === headers.get('content-type'))
   if (own === '/api/v1' && isCall) return 'call'
   if (!['GET', 'HEAD'].includes(method)) return 'write'
-  return metricsPaths.has(own) ? 'metrics' : 'read'
+  return scopesByPath.get(own) ?? 'read'
 }
 
-const metricsPaths: ReadonlySet<string> = new Set([
-  '/metrics',
-  '/metrics/snapshot',
-  '/prometheus/targets',
+const scopesByPath: ReadonlyMap<string, AccessLevel> = new Map([
+  ['/metrics', 'metrics'],
+  ['/metrics/snapshot', 'metrics'],
+  ['/prometheus/targets', 'metrics'],
+  ['/traefik', 'routes'],
 ])
 
 /** Not READ_SESSION, which takes the output away from the user of the session. */

@@ -25,5 +25,7 @@ export function askerOf({
   info: { principal },
   isRestricted,
 }: Pick<Framework, 'id' | 'info' | 'isRestricted'>): Asker {
-  return { principal, kind: principal === id ? 'framework' : 'operator', isRestricted }
+  // A framework from before there were logins has no principal, which no rule would restrict.
+  if (isRestricted) return { principal: id, kind: 'framework', isRestricted }
+  return { principal, kind: principal === id ? 'framework' : 'operator' }
 }

@@ -19,7 +19,7 @@ export function permittedLaunch(acceptance: Acceptance, operation: OfferOperatio
 
 /** Agents confine the tasks of a team by its settings. */
 function mustKeepItsUser({ state: { access }, framework }: Acceptance): boolean {
-  if (!framework.isRestricted || access.acls.teams.has(framework.info.principal ?? '')) return false
+  if (!framework.isRestricted || access.acls.teams.has(framework.id)) return false
   return !mayDo(access, askerOf(framework), ['run_tasks', 'root'])
 }
 

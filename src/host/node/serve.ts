@@ -7,6 +7,7 @@ import type { Static, TObject } from 'typebox'
 import { subjects } from '../../../protocol/subjects.ts'
 import { systemPorts } from '../../adapters/index.ts'
 import type { BrokerSearchOptions } from '../../adapters/nats/broker-search.ts'
+import { readUserToken, tokenIn } from '../../adapters/nats/user-token.ts'
 import { pinoLog } from '../../adapters/system/pino-log.ts'
 import { CommandError, codeOf, exitCodes, usage } from '../../base/command-error.ts'
 import { onSignals } from '../../base/signals.ts'
@@ -198,6 +199,7 @@ async function runNode(
     )
   const checks: Check[] = []
   const daemon: DaemonContext = {
+    ownTags: readUserToken(tokenIn(login))?.tags ?? [],
     addCheck: (check) => checks.push(check),
     ...(hotRestart && { startRestartable: (server) => hotRestart.start(server) }),
   }

@@ -239,7 +239,8 @@ export class Authority {
       // Files without a revision let masters talk only to those in the list.
       if (before === undefined && user.role === 'master' && !this.masters.includes(user.name))
         this.#revise(this.#keys, `the new master ${user.name}`)
-      return [user.role === 'framework' ? { ...user, tags: [loginTags.restricted] } : user]
+      const isRestricted = ['framework', 'node', 'admin'].includes(user.role)
+      return [isRestricted ? { ...user, tags: [loginTags.restricted] } : user]
     }, now)
     return this.#keys.revision !== before
   }

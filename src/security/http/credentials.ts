@@ -41,10 +41,19 @@ export interface Login {
 }
 
 /** Each is an option of `meseta security token`. */
-export type TokenKind = 'operator' | 'member' | 'read-only' | 'metrics'
+export type TokenKind = 'operator' | 'member' | 'read-only' | Scope
+
+/** A token with some of these tags reads only those parts of a gateway. */
+const scopes = [loginTags.metrics, loginTags.routes] as const
+export type Scope = (typeof scopes)[number]
+
+export function scopesOf({ tags = [] }: Pick<Login, 'tags'>): Scope[] {
+  return scopes.filter((scope) => tags.includes(scope))
+}
 
 export function kindOf({ read_only, tags = [] }: Credential): TokenKind {
-  if (tags.includes(loginTags.metrics)) return 'metrics'
+  const [scope] = scopesOf({ tags })
+  if (scope !== undefined) return scope
   if (read_only) return 'read-only'
   return tags.includes(loginTags.member) ? 'member' : 'operator'
 }

@@ -4,10 +4,9 @@
  * login from `loginOf`.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { loginTags } from '../../../protocol/teams.ts'
 import type { Clock, Random } from '../../runtime/ports.ts'
 import { LoginAttempts } from './attempts.ts'
-import type { Login, Logins } from './credentials.ts'
+import { type Login, type Logins, type Scope, scopesOf } from './credentials.ts'
 import { KnownLogins, type LoginSource } from './known-logins.ts'
 import { type Session, Sessions, signatureFor } from './sessions.ts'
 import { signInPage } from './sign-in-page.ts'
@@ -15,10 +14,10 @@ import { signInPage } from './sign-in-page.ts'
 export { Logins, parseCredentials } from './credentials.ts'
 
 /**
- * `free` needs no login. `metrics` is all that a token for metrics may read. `call` may read or write, depending on its body; before a write the server
+ * `free` needs no login. A scope is a `read` that is also open to the tokens for it. `call` may read or write, depending on its body; before a write the server
  * calls `writeRefusal`.
  */
-export type AccessLevel = 'free' | 'metrics' | 'read' | 'write' | 'call' | 'sign-in' | 'sign-out'
+export type AccessLevel = 'free' | Scope | 'read' | 'write' | 'call' | 'sign-in' | 'sign-out'
 
 const unreadable = 'The gateway cannot read its logins. Its log says why.'
 const unguessableLength = 32
@@ -50,8 +49,11 @@ export function writeRefusal(request: Request): Response | undefined {
   return denied(`${login.principal} has read-only access.\nUse a login with write access.`)
 }
 
-function isForMetrics({ tags = [] }: Login): boolean {
-  return tags.includes(loginTags.metrics)
+/** Why a token for a scope may not do this; undefined if it may, or is not such a token. */
+function beyondScope(login: Login, level: AccessLevel): string | undefined {
+  const scopes = scopesOf(login)
+  if (scopes.length === 0 || scopes.some((scope) => scope === level)) return undefined
+  return `This token may read only ${scopes.join(' and ')}.`
 }
 
 function denied(lines: string): Response {
@@ -103,10 +105,8 @@ export class HttpAccess {
     if (login === undefined) return unknown(request)
     logins.set(request, login)
     if (session !== undefined) sessions.set(request, session)
-    if (isForMetrics(login) && level !== 'metrics')
-      return denied(
-        `${login.principal} may read only metrics and targets.\nTo read more, use a token with --read-only.`,
-      )
+    const limit = beyondScope(login, level)
+    if (limit !== undefined) return denied(`${limit}\nTo read more, use one with --read-only.`)
     return level === 'write' ? writeRefusal(request) : undefined
   }
 
@@ -130,7 +130,8 @@ export class HttpAccess {
     const login = this.#check(present, principal, secret, client)
     if (login === 'wait') return signInPage(429, 'Too many attempts. Try again in a few seconds.')
     if (login === undefined) return signInPage(403, 'The name or the secret is wrong.')
-    if (isForMetrics(login)) return signInPage(403, 'This token is only for metrics.')
+    const limit = beyondScope(login, 'sign-in')
+    if (limit !== undefined) return signInPage(403, limit)
     this.#deps.onSignIn?.({ call: 'SIGN_IN', by: login.principal, client })
     // Preserves the part of the original address after `#`.
     const at = new URL(request.url).searchParams.get('at') ?? '/'

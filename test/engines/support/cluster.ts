@@ -255,7 +255,11 @@ export class Cluster {
   /** A cluster without logins, as in docs/operate/operating.md. */
   async #open(settings: string): Promise<void> {
     const { server, agents } = this
-    const gateway = section('gateway', { listen: '0.0.0.0:5050', allowed_hosts: server.name })
+    const gateway = section('gateway', {
+      listen: '0.0.0.0:5050',
+      allowed_hosts: server.name,
+      open: true,
+    })
     const all = [`nats_url = "nats://${server.address}:4222"`, settings, ...gateway].join('\n')
     await Promise.all(this.hosts.all.map((host) => host.write('/etc/meseta/config.toml', all)))
     const broker =

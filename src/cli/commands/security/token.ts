@@ -52,10 +52,11 @@ export const tokenCommand = command({
     operator: option.flag('allow all that an operator may, such as running commands as root'),
     read_only: option.flag('allow only reading, without the values of variables'),
     metrics: option.flag('allow only reading metrics, and the targets for Prometheus'),
+    routes: option.flag('allow only reading the routes of services, for Traefik'),
     member: option.flag("allow what the name's teams may, although it has no member's login"),
     ttl: option.text('period of validity, as in 90d (default: until revoked)', 'DURATION'),
     revoke: option.flag('remove the token', {
-      overrides: ['operator', 'read_only', 'metrics', 'member', 'ttl'],
+      overrides: ['operator', 'read_only', 'metrics', 'routes', 'member', 'ttl'],
     }),
   },
   async run({ options, operands, terminal, sources }) {
@@ -112,7 +113,7 @@ function hasJoined({ file, env }: Sources): boolean {
   return !existsSync(login) || homes.some((home) => login.startsWith(`${home}/`))
 }
 
-type Asked = Readonly<Record<'operator' | 'read_only' | 'metrics' | 'member', boolean>>
+type Asked = Readonly<Record<'operator' | 'read_only' | 'metrics' | 'routes' | 'member', boolean>>
 
 /**
  * The narrowest that is asked for. The token of a member gives no more than her login.
@@ -126,9 +127,11 @@ function rightsOf(
 ): Pick<Credential, 'read_only' | 'tags'> {
   const known = memberTagsOf(name, path, authority)
   const ofMember = asked.member && known.length === 0 ? [loginTags.member] : known
-  const read_only = asked.read_only || asked.metrics
+  const scopes = [loginTags.metrics, loginTags.routes].filter((scope) => asked[scope])
+  // Gateways that do not know a scope then at least refuse all changes.
+  const read_only = asked.read_only || scopes.length > 0
   if (ofMember.length === 0 && !read_only && !asked.operator) throw unnamedRights(name, authority)
-  const tags = asked.metrics ? [...ofMember, loginTags.metrics] : ofMember
+  const tags = [...ofMember, ...scopes]
   return { ...(read_only && { read_only }), ...(tags.length > 0 && { tags }) }
 }
 
@@ -147,6 +150,6 @@ function unnamedRights(name: string, authority: Authority | undefined): Error {
     members.map((each) => each.name),
   )
   const choices =
-    'Say what the token may do: --operator (everything), --read-only, --metrics, or --member (what its teams may).'
+    'Say what the token may do: --operator (everything), --read-only, --metrics, --routes, or --member (what its teams may).'
   return usage(`${name} is not a member's login`, guess ? `${guess}\n${choices}` : choices)
 }

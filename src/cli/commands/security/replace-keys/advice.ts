@@ -2,7 +2,7 @@
 import { loginTags } from '../../../../../protocol/teams.ts'
 import type { Authority, Issued } from '../../../../security/broker/authority.ts'
 import { nameProblem, roleNames } from '../../../../security/broker/roles.ts'
-import { type Credential, kindOf } from '../../../../security/http/credentials.ts'
+import { type Credential, kindOf, scopesOf } from '../../../../security/http/credentials.ts'
 import { readTokens, tokenFileOf } from '../../../../security/http/token-file.ts'
 import { loginsOf, type Server } from '../../../../security/servers/server.ts'
 import type { Step } from '../steps.ts'
@@ -32,7 +32,11 @@ const ttlFor = (expires: string | undefined) => (expires === undefined ? '' : ' 
 /** @param dir the option `--dir`, if it is needed */
 export function tokenLine(token: Credential, dir: string): string {
   const { principal, tags = [], expires } = token
-  const kinds = new Set([kindOf(token), ...(tags.includes(loginTags.member) ? ['member'] : [])])
+  const kinds = new Set([
+    kindOf(token),
+    ...scopesOf(token),
+    ...(tags.includes(loginTags.member) ? ['member'] : []),
+  ])
   const flags = [...kinds].map((kind) => ` --${kind}`).join('')
   return `meseta security token ${principal}${flags}${ttlFor(expires)}${dir}`
 }
