@@ -109,10 +109,10 @@ test('a damaged file of a host is named, with its repair', () => {
   host.saveShared(first)
   for (const [part, file, repair] of [
     ['shared', 'server/security/shared.json', '--replace'],
-    ['server', 'server/server.json', '--replace'],
-    ['list', 'servers.json', 'Delete the file'],
+    ['server', 'server/server.json', 'run "rm '],
+    ['list', 'servers.json', 'run "rm '],
   ]) {
-    writeFileSync(host.path(file), '')
+    writeFileSync(host.path(file), '{')
     assert.throws(
       () => host[part],
       ({ message, advice }) => message.includes(file) && advice.includes(repair),
