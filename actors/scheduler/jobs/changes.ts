@@ -13,7 +13,7 @@ import { addWorkload, type Core, saveWorkload } from '../core/state.ts'
 import type { Change } from '../core/workload.ts'
 import { problemOfInputs } from '../files/sent-files.ts'
 import { findCycle, type JobLookup, parentsOf } from './graph.ts'
-import { JOB_FORMAT, type Job, type Run } from './job.ts'
+import type { Job, Run } from './job.ts'
 import { storable } from './records.ts'
 import { addRun, endRun } from './runs.ts'
 import { followThrottle } from './settings.ts'
@@ -131,7 +131,7 @@ export function applyJob(
   // So that a schedule without a start runs at once.
   const begin = { anchor_ms: nowMs, seen_ms: nowMs - 1 }
   if (present === undefined) {
-    const empty = { format: JOB_FORMAT, paused: false, links: {}, ready: [], number: 0, runs: [] }
+    const empty = { paused: false, links: {}, ready: [], number: 0, runs: [] }
     const job = storable({ name, document, created_ms: nowMs, ...begin, followed, ...empty })
     return { job, change: 'create', fields: [] }
   }

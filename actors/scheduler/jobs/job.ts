@@ -93,11 +93,7 @@ export interface FollowedRun {
   is_next?: boolean
 }
 
-export const JOB_FORMAT = 10
-
 export interface Job extends WorkloadRecord {
-  /** Absent until the record of an earlier release is migrated. */
-  format?: number
   document: JobDocument
   /** The login that last changed its document. Absent: its owner, or an admin. */
   author?: string

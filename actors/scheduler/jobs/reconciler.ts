@@ -102,11 +102,11 @@ export function limitMs(run: Run): number {
   const { schedule, start_within, time_limit = Number.POSITIVE_INFINITY } = document
   if (run.requeued) return Number.POSITIVE_INFINITY
   if (state !== 'waiting') return restarted_ms + time_limit * 1000
+  // The next run ends the wait instead (runs.ts).
+  if (start_within === START_WITHIN_DEFAULT) return Number.POSITIVE_INFINITY
   if (!by_hand) return due_ms + start_within * 1000
   // In a job without a schedule, a chosen limit can only be meant for runs like this one.
-  // COMPAT(0.9.0): its command and its schedulers write an hour into every document.
-  const isChosen = schedule === undefined && ![START_WITHIN_DEFAULT, 3600].includes(start_within)
-  return isChosen && turn_ms !== undefined
+  return schedule === undefined && turn_ms !== undefined
     ? turn_ms + start_within * 1000
     : Number.POSITIVE_INFINITY
 }

@@ -16,8 +16,6 @@ const UNPAGED_MAX = 256
 const REASON_LENGTH_MAX = 500
 const RETRY_MS = 10_000
 const RETRY_MS_MAX = 600_000
-/** A run that has waited for less keeps its place in the queue, and the next one is skipped. */
-const LATE_MS = 3_600_000
 
 export interface RunRequest {
   readonly cause: string
@@ -72,7 +70,8 @@ function missLateRuns({ runs }: Job, dueMs: number, nowMs: number): void {
   for (const run of runs) {
     const { state, by_hand, document, due_ms } = run
     if (state !== 'waiting' || by_hand || document.start_within !== START_WITHIN_DEFAULT) continue
-    if (dueMs - due_ms >= LATE_MS)
+    // One that has waited for less keeps its place in the queue, and the next one is skipped.
+    if (dueMs - due_ms >= START_WITHIN_DEFAULT * 1000)
       endRun(run, 'missed', 'it had not started when the next run was due', nowMs)
   }
 }

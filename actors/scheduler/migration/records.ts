@@ -13,7 +13,6 @@ import { initDeployments } from '../services/updates/deployments.ts'
 import { amendVersion } from '../services/updates/versions.ts'
 import { keepDefaultsOfJob, keepDefaultsOfService } from './defaults.ts'
 import type { Defaults } from './former-default.ts'
-import { dropFormerStartWithin } from './start-within.ts'
 
 type Lacking<T, Keys extends keyof T> = Omit<T, Keys> & Partial<Pick<T, Keys>>
 
@@ -58,7 +57,6 @@ export function migrateJob(record: StoredRecord, defaults: Defaults): Job {
         elements.set({ ...cause, ...element })
     }
   }
-  dropFormerStartWithin(job)
   keepDefaultsOfJob(job, defaults)
   return job
 }

@@ -9,7 +9,6 @@ import {
   timesPreempted,
 } from '../../../actors/scheduler/jobs/runs.ts'
 import { withSettings } from '../../../actors/scheduler/jobs/settings.ts'
-import { dropFormerStartWithin } from '../../../actors/scheduler/migration/start-within.ts'
 import { JobLab } from '../../support/jobs.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -106,18 +105,6 @@ test('on a fast schedule, a run that waits keeps its place', () => {
     'waiting',
     'skipped',
   ])
-})
-
-test('a stored job loses the former start_within once, so that it can choose an hour', () => {
-  const job = new JobLab()
-    .apply({ j: { start_within: '1h' } })
-    .start('j')
-    .job('j')
-  dropFormerStartWithin(job)
-  assert.is(job.document.start_within, 3600)
-  delete job.format
-  dropFormerStartWithin(job)
-  assert.equal([job.document.start_within, job.runs[0]?.document], [365 * 86_400, job.document])
 })
 
 test('each element has its own attempts and pauses, and the others go on', () => {
