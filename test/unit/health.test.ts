@@ -312,6 +312,13 @@ test('if all agents are out of service, the next step activates one', () => {
   assert.match(nextOf(allAreDrained, 'no-agents'), 'agent activate S1')
 })
 
+test('the only server is told which replica it has lost, and to restore a backup', () => {
+  const sees = (_by, _of, kind) => (kind === 'scheduler' ? { status: 'EMPTY' } : undefined)
+  const [first, ...others] = judge(facts({ names: ['a'], sees })).problems
+  assert.match(first?.next, /files in \S+server\/scheduler.*"meseta init --from-backup FILE --yes"/)
+  assert.equal(others, [])
+})
+
 test('only a server that has others is told of --peers', () => {
   const alone = facts({ names: ['a'], server: { a: { new_address: 'z' } } })
   assert.match(nextOf(rows['address-lost'][0], 'address-lost'), '--peers')
