@@ -174,6 +174,16 @@ test('mail to a live entity is kept, and a full state refuses new work instead',
   await e.w.stop()
 })
 
+test('mail is kept for an entity that refuses the very messages that would create it', async () => {
+  const e = await bank({}, { variablesMax: 100 })
+  const closed = createMachine({ initial: 'a', states: { a: {}, b: { on: { CREDIT: 'a' } } } })
+  await e.restart('a', [entity(closed, { label: 'account', autoCreate: true }), e.types.Payer])
+  for (const batch of numbers(3)) await e.pay('a', numbers(32, 32 * batch))
+  assert.is(await e.pay('a', numbers(32)), 'STATE_FULL')
+  assert.equal([await e.givenUp(), await e.notices()], [numbers(96), []])
+  await e.w.stop()
+})
+
 test('kept mail is a problem from half of the room on, and late mail only a notice', async () => {
   const e = await lockedAccount()
   const { disk, host } = e.w.ports('a')

@@ -161,6 +161,7 @@ export function entity(first: object, second: object = {}): EntityType {
     view,
     viewSchema,
     ownAnswers: new Set(Object.keys(options.answers ?? {})),
+    isAutoCreated: !isPlain || Boolean((options as { autoCreate?: unknown }).autoCreate),
     isIndexed: options.index ?? isPlain,
     keepFinishedMs,
     unknownOptions,

@@ -115,6 +115,8 @@ export interface Hosted extends Declarations {
   readonly viewSchema: TSchema | undefined
   /** The events that a plain machine does not answer with its view. */
   readonly ownAnswers: ReadonlySet<string>
+  /** The first message to an id creates the entity. */
+  readonly isAutoCreated: boolean
   readonly isIndexed: boolean
   readonly keepFinishedMs: number | undefined
   /** The number of turns that an entity's history keeps, and the events whose bodies it keeps. */

@@ -33,7 +33,7 @@ import {
   totalsOf,
 } from '../store/given-up.ts'
 import { accessTo, labelsIn, namesIn, type StateAccess } from '../store/listing.ts'
-import { decodeRecord, ENTITY_PREFIX, nameOf } from '../store/record.ts'
+import { decodeRecord, ENTITY_PREFIX, emptyRecord, nameOf } from '../store/record.ts'
 import { isLive } from '../store/state-index.ts'
 import { type MessageOutcome, messagesAt, release } from '../store/stored-messages.ts'
 
@@ -269,7 +269,8 @@ function mayBeLive(
   type: Hosted | undefined,
 ): boolean {
   try {
-    return value === undefined ? version !== '' : isLive(decodeRecord(value), type)
+    if (value === undefined) return version !== '' || isLive(emptyRecord(0), type)
+    return isLive(decodeRecord(value), type)
   } catch {
     return true
   }

@@ -42,11 +42,12 @@ export function positionOf({ type }: Instance, { snapshot }: EntityRecord): Posi
 }
 
 /**
- * Whether the entity of a record exists, and has not finished.
+ * Whether the entity of a record can still take messages. One that its first message creates always
+ * can, although nothing is stored of it while it refuses them all.
  * @param type undefined if no node hosts it
  */
 export function isLive(record: EntityRecord, type: Hosted | undefined): boolean {
-  if (record.snapshot === undefined) return false
+  if (record.snapshot === undefined) return type?.isAutoCreated === true
   if (type?.machine === undefined) return record.finished_ms === undefined
   return (decodeData(record.snapshot) as StoredSnapshot).status !== 'done'
 }
