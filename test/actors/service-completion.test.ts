@@ -182,6 +182,18 @@ test('an update whose program fails for good leaves the former instance running'
   }
 })
 
+test('an update that fails for good on its storage runs neither version again', async () => {
+  const w = await WorkWorld.start()
+  const db = { command: 'sleep infinity', restart: 'never', storage: '10MB', update }
+  await w.apply({ service: { db } })
+  await w.reaches('db', 'running')
+  await w.apply({ service: { db: { ...db, command: 'sleep 1; exit 3' } } })
+  await w.world.advance(120_000)
+  const { state, failed } = await w.service('db')
+  assert.equal([state, failed, await launches(w, 'db')], ['paused', 1, 2])
+  await w.stop()
+})
+
 test('a sidecar with never may fail while its instance goes on', async () => {
   const w = await WorkWorld.start()
   const sidecar = { once: { command: 'sleep 2; exit 3', restart: 'never' } }

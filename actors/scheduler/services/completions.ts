@@ -7,7 +7,13 @@ import { mayComplete, restartsMax } from '../../../src/workloads/lifecycle.ts'
 import { healthOf } from '../../../src/workloads/module.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { indexesOf } from './scaling/indexes.ts'
-import { type Completion, type Service, versionOf, versionToLaunch } from './service.ts'
+import {
+  type Completion,
+  type Service,
+  versionOf,
+  versionOfInstance,
+  versionToLaunch,
+} from './service.ts'
 import { generationOf } from './updates/versions.ts'
 
 /** A global service also remembers this many hosts that have left, because they may return. */
@@ -99,15 +105,16 @@ export function failuresAmong(all: ReadonlyMap<number, Completion>) {
 }
 
 /**
- * The instances that need no task now, by index. A paused update replaces nothing, and the former
- * version stands in for an instance that has failed.
+ * The instances that need no task now, by index. A paused update replaces nothing, but the former
+ * version may stand in for an instance that has failed.
  */
 export function completedInstances(service: Service): Map<number, Completion> {
   const isPaused = service.update?.paused !== undefined
-  return new Map([
-    ...completedIn(service, versionToLaunch(service)),
-    ...(isPaused ? succeeded(completedIn(service, service.target)) : []),
-  ])
+  const ofUpdate = [...(isPaused ? completedIn(service, service.target) : [])].filter(
+    ([index, { failure }]) =>
+      failure === undefined || versionOfInstance(service, index) === service.target,
+  )
+  return new Map([...completedIn(service, versionToLaunch(service)), ...ofUpdate])
 }
 
 /**
