@@ -232,6 +232,7 @@ function entryPoints() {
     'src/containers/fetcher/main.ts',
     'src/containers/images/main.ts',
     'src/containers/volumes/main.ts',
+    'src/containers/volumes/sent-files-main.ts',
     'src/modules/shared-packages.ts',
     'src/modules/worker-main.ts',
     'src/names/main.ts',

@@ -57,6 +57,8 @@ export function unpackEntries(bytes: Uint8Array): Result<readonly PackedEntry[]>
 }
 
 const driver = 'meseta-files'
+/** An agent that ignored `into_storage` would mount a copy over the storage, and lose what is written. */
+const storageDriver = 'meseta-storage-files'
 
 /** What a volume of files holds: packed entries, or one file with a text. */
 export interface FilesVolume {
@@ -64,26 +66,35 @@ export interface FilesVolume {
   readonly content?: string | undefined
   readonly substitute?: boolean | undefined
   readonly executable?: boolean | undefined
+  readonly read_only?: boolean | undefined
+  readonly into_storage?: boolean | undefined
 }
 
 export function volumeOfFiles(container_path: string, files: FilesVolume): Volume {
-  const { sha256: name = 'content', ...options } = files
+  const { sha256: name = 'content', into_storage, ...options } = files
   const parameter = Object.entries(options).flatMap(([key, value]) =>
     value === undefined ? [] : { key, value: String(value) },
   )
-  const docker_volume = { driver, name, driver_options: { parameter } }
+  const docker_volume = {
+    driver: into_storage ? storageDriver : driver,
+    name,
+    driver_options: { parameter },
+  }
   return { container_path, mode: 'RW', source: { type: 'DOCKER_VOLUME', docker_volume } }
 }
 
 /** Undefined for any other volume. */
 export function filesOfVolume({ source }: Volume): FilesVolume | undefined {
-  if (source?.docker_volume?.driver !== driver) return undefined
-  const { name, driver_options } = source.docker_volume
+  const { driver: given, name, driver_options } = source?.docker_volume ?? {}
+  if (given !== driver && given !== storageDriver) return undefined
   const option = (key: string) => driver_options?.parameter?.find((each) => each.key === key)?.value
   const content = option('content')
   return {
     ...(content === undefined ? { sha256: name } : { content }),
     substitute: option('substitute') === 'true',
     executable: option('executable') === 'true',
+    ...(option('read_only') === 'true' && { read_only: true }),
+    // A substitution may bring a secret, which must not reach the disk.
+    ...(given === storageDriver && { into_storage: true, substitute: false }),
   }
 }

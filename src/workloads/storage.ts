@@ -17,6 +17,7 @@ import {
   withShortForm,
 } from './fields.ts'
 import { isTable } from './literal.ts'
+import { isBelow, longForm, type TaskFiles } from './task-files.ts'
 
 const SEGMENT = String.raw`(?!\.\.?(?:/|$))[^/\p{Cc}]+`
 /** Absolute and normal, so that each place has one spelling. */
@@ -140,7 +141,10 @@ export function describeStorage({ storage = {} }: WithStorage): string[] {
 /** What the sandbox of an instance with init tasks or sidecars contains. */
 const GROUP_FOLDERS = ['shared', 'tasks', 'containers']
 
-type WithImage = WithStorage & { readonly image?: string | undefined }
+type WithImage = WithStorage & {
+  readonly image?: string | undefined
+  readonly files?: TaskFiles | undefined
+}
 
 /** An error in the combination of `storage` with other fields: the end of a sentence. */
 export function validateStorage(
@@ -151,8 +155,15 @@ export function validateStorage(
 ): string | undefined {
   const parts = [...Object.entries(instance.init ?? {}), ...Object.entries(instance.sidecar ?? {})]
   const own = ownStorage(instance) ?? {}
-  for (const [part, { storage = {}, image }] of [['', instance] as const, ...parts]) {
+  for (const [part, { storage = {}, image, files = {} }] of [['', instance] as const, ...parts]) {
     const where = part === '' ? '' : ` (in ${part})`
+    const folders = Object.keys({ ...own, ...storage })
+    for (const [path, file] of Object.entries(files))
+      if (
+        longForm(file).into_storage &&
+        !folders.some((each) => each === path || isBelow(path, each))
+      )
+        return `has into_storage for the files at ${path}, but no storage there${where}`
     for (const folder of Object.keys(storage)) {
       if (folder.startsWith('/') && image === undefined)
         return `has storage at ${folder}, but no image: name a directory of its sandbox, as in data${where}`

@@ -28,6 +28,10 @@ export interface TaskFile {
   readonly substitute?: boolean | undefined
   /** For a content. A source keeps its own execute bit. */
   readonly executable?: boolean | undefined
+  /** A write to it fails, so that none is lost with the task. */
+  readonly read_only?: boolean | undefined
+  /** It is copied into the storage at or above its path, where it replaces nothing that a task has written. */
+  readonly into_storage?: boolean | undefined
 }
 
 /** By path in the sandbox, or in the image. A text is a source. */
@@ -38,9 +42,12 @@ export function longForm(file: string | TaskFile): TaskFile {
 }
 
 /** Equal files must be written alike, or they would make a new version. */
-function shortForm({ source, content, substitute, executable }: TaskFile): TaskFiles[string] {
-  if (source !== undefined) return substitute ? { source, substitute } : source
-  return { content, ...(substitute && { substitute }), ...(executable && { executable }) }
+function shortForm(file: TaskFile): TaskFiles[string] {
+  const { source, content } = file
+  const names = ['substitute', 'executable', 'read_only', 'into_storage'] as const
+  const flags = names.flatMap((name) => (file[name] ? [[name, true] as const] : []))
+  if (source === undefined) return { content, ...Object.fromEntries(flags) }
+  return flags.length > 0 ? { source, ...Object.fromEntries(flags) } : source
 }
 
 const source = text('the path of a file or folder', /^[^\0\n]+$/)
@@ -50,6 +57,8 @@ const long = table({
   content: optional(anyText),
   substitute: optional(flag()),
   executable: optional(flag()),
+  read_only: optional(flag()),
+  into_storage: optional(flag()),
 })
 
 const file: Field<TaskFiles[string]> = {
@@ -66,6 +75,9 @@ const file: Field<TaskFiles[string]> = {
       return err([{ path: [], problem: 'needs one of source and content' }])
     if (path !== undefined && executable !== undefined)
       return err([{ path: ['executable'], problem: 'is for a content: use chmod on the source' }])
+    const other = (['substitute', 'read_only'] as const).find((name) => read.value[name])
+    if (read.value.into_storage && other !== undefined)
+      return err([{ path: [other], problem: 'is not possible with into_storage' }])
     return ok(shortForm(read.value))
   },
 }
@@ -123,13 +135,17 @@ export function validateFiles(task: WithFiles): string | undefined {
   const ofSecrets = Object.keys(secrets)
     .filter((name) => name.includes('/'))
     .map(normalPath)
-  for (const path of Object.keys(files)) {
+  for (const [path, file] of Object.entries(files)) {
     const isAbsolute = posix.isAbsolute(path)
+    const { read_only, into_storage } = longForm(file)
+    if (!isAbsolute && (read_only || into_storage))
+      return `has ${read_only ? 'read_only' : 'into_storage'} for the files at ${path}, which needs a path in an image`
     if (isAbsolute && image === undefined)
       return `has files at ${path}, but no image: use a path in the sandbox, as in ${path.slice(1)}`
     if (ofSecrets.includes(path)) return `has ${path} in both files and secrets`
     if (ofVolumes.includes(path)) return `has ${path} in both files and volumes`
-    if (Object.hasOwn(storage, path)) return `has ${path} in both files and storage`
+    if (Object.hasOwn(storage, path) && !into_storage)
+      return `has ${path} in both files and storage${isAbsolute ? ': to copy the files there, set into_storage = true' : ''}`
     // In an image, they are mounted on top of it.
     const lasting = isAbsolute ? [] : [...ofVolumes, ...Object.keys(storage)]
     const outer = lasting.find((each) => isBelow(path, each))

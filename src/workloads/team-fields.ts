@@ -101,7 +101,14 @@ export const taskFieldsOfTeams: Classification<TaskDocument> = {
   port_variables: free,
   // Its role's secrets.
   secrets: free,
-  files: { source: free, content: free, substitute: free, executable: free },
+  files: {
+    source: free,
+    content: free,
+    substitute: free,
+    executable: free,
+    read_only: free,
+    into_storage: free,
+  },
   workdir: free,
   stop_signal: free,
   cap_drop: free,

@@ -7,3 +7,4 @@ export {
   volumesProgram,
 } from './job.ts'
 export type { Owners } from './owners.ts'
+export { type SentFilesJob, sentFilesCommand } from './sent-files-job.ts'

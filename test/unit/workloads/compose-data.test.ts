@@ -16,6 +16,9 @@ const again = (first, yaml: string, files = {}, { facts = {}, ...options } = {})
     ...options,
   })
 
+const filled = (source: string) => ({ source, into_storage: true })
+const discarding = '\nx-meseta: { folder_writes: discard }'
+
 /** `/data: media/2024 ro`, without the digests of names. */
 const storageOf = ({ storage = {} }) =>
   Object.entries(storage).map(([path, each]) => {
@@ -235,7 +238,10 @@ test('on several hosts, a folder with the data of a single instance is live, as 
   const cluster = clusterWith([], facts)
   const first = await convert(yaml, files, { cluster })
   assert.equal(first.db.volumes, [`${first.directory}/data:/data`])
-  assert.equal([first.db.place, first.web.files], [{ on: { host: 'h1' } }, { '/html': './html' }])
+  assert.equal(
+    [first.db.place, first.web.files],
+    [{ on: { host: 'h1' } }, { '/html': filled('./html') }],
+  )
   const second = await again(first, yaml, {}, { facts })
   assert.equal([second.db.volumes, second.web.files], [first.db.volumes, first.web.files])
 
@@ -243,7 +249,7 @@ test('on several hosts, a folder with the data of a single instance is live, as 
     'app,',
     'app, deploy: { placement: { constraints: [node.hostname==h2] } },',
   )
-  assert.equal((await convert(placed, files, { cluster })).db.files, { '/data': './data' })
+  assert.equal((await convert(placed, files, { cluster })).db.files, { '/data': filled('./data') })
   const copied = await convert(yaml, files)
   assert.equal((await again(copied, yaml, {}, { facts })).db.files, copied.db.files)
 })
@@ -339,10 +345,52 @@ test('each step that the note names frees a running project, and is then not nam
   }
 })
 
-test('a copy that could be live by now says how long it stays', async () => {
-  const first = await convert(paperless, { 'app.conf': 'a', 'consume/a': '' })
-  const { warnings } = await again(first, paperless, {}, { facts: here })
-  assert.match(warnings[0], 'is copied until you remove the project')
+const notes =
+  'services:\n  db: { image: app, volumes: ["./data:/data", "./app.conf:/etc/app.conf"] }'
+const firstFiles = { 'data/rows': 'sunday', 'app.conf': 'a' }
+
+test('elsewhere, no write is lost: a folder fills storage, and a file is read-only', async () => {
+  for (const top of ['', '\nx-meseta: { folders: copy }']) {
+    const first = await convert(notes + top, firstFiles)
+    assert.equal([first.errors, storageOf(first.db)], [[], ['/data: copy-data']])
+    assert.equal(first.db.files, {
+      '/data': filled('./data'),
+      '/etc/app.conf': { source: './app.conf', read_only: true },
+    })
+    assert.is(first.db.update.surge, 0)
+    for (const facts of [{}, here]) {
+      const second = await again(first, notes + top, {}, { facts })
+      assert.equal([second.errors, second.db], [[], first.db])
+    }
+    const { db } = await again(first, notes + discarding)
+    assert.equal([db.storage, db.files['/data']], [first.db.storage, filled('./data')])
+  }
+})
+
+test('elsewhere, a single file of data is refused', async () => {
+  for (const [name, content] of [
+    ['app.sqlite', 'rows'],
+    ['acme.json', ''],
+  ]) {
+    const yaml = `services: { db: { image: app, volumes: ["./${name}:/${name}"] } }`
+    assert.match((await convert(yaml, { [name!]: content })).errors.join(), /is a file for data/)
+  }
+})
+
+test('a running service that can write to its copies changes only when the file says how', async () => {
+  const first = await convert(notes + discarding, firstFiles)
+  assert.equal(first.db.files, { '/data': './data', '/etc/app.conf': './app.conf' })
+  const { errors } = await again(first, notes)
+  assert.is(errors.length, 2)
+  assert.match(
+    errors[0],
+    /is a copy in the running db.*folder_writes: keep.*folder_writes: discard/,
+  )
+  for (const same of [notes + discarding, notes.replaceAll(/(:\/[\w/.]+)"/g, '$1:ro"')])
+    assert.equal((await again(first, same)).db, first.db)
+  const kept = await again(first, `${notes}\nx-meseta: { folder_writes: keep }`)
+  assert.equal([kept.errors, storageOf(kept.db)], [[], ['/data: copy-data']])
+  assert.equal((await again(kept, notes)).errors, [])
 })
 
 test('a folder that became storage stays storage, whatever it holds later', async () => {
@@ -378,10 +426,10 @@ test('elsewhere, services share the same and nested folders', async () => {
     '/up: folder-site-uploads',
   ])
   assert.equal(a.files, {
-    '/dags/one.py': './dags/one.py',
+    '/dags': filled('./dags'),
     '/site/index.html': './site/index.html',
   })
-  assert.equal(b.files, { '/d/one.py': './dags/one.py' })
+  assert.equal(b.files, { '/d': filled('./dags') })
 })
 
 const earlier = `services:
@@ -425,7 +473,7 @@ const placed = [
 
 test('a project that 0.3.0 has placed keeps its documents, its storage and its hosts', async () => {
   const options = { cluster: clusterWith(placed, here), configs: { app: image } }
-  const { work, db, errors } = await convert(earlier, { 'conf/a': '' }, options)
+  const { work, db, errors } = await convert(earlier + discarding, { 'conf/a': '' }, options)
   assert.equal(errors, [])
   assert.equal(
     work.map(({ kind, name, asBefore }) => ({ kind, name, document: asBefore })),
@@ -456,7 +504,7 @@ test('data that a removed service has left is found again', async () => {
   const cluster = clusterWith([], { hasOwnData, hosts: ['h1', 'h2'] })
   const { db, warnings } = await convert(earlier, { 'conf/a': '' }, { cluster })
   assert.match(warnings.join(), /db continues with existing data.* set hostname/)
-  assert.equal([db.storage, db.place], [{ '/rows': 1024 }, undefined])
+  assert.equal([db.storage, db.place], [{ '/rows': 1024, '/conf': 1024 }, undefined])
 })
 
 test('two volumes do not become one because the name of one is the key of the other', async () => {

@@ -248,7 +248,7 @@ test('volumes become storage, copies or directories of the host', async () => {
     `volumes: ["data:/var/data/", /cache, "./empty:/uploads", "/srv:/srv:ro,z", "./app:/app",
       /app/node_modules, { type: bind, source: a.conf, target: /etc/a.conf }, "nas:/nas"]`,
     {
-      'a.conf': '',
+      'a.conf': 'a',
       'empty/.gitkeep': '',
       'app/main.js': '',
       'app/.git/HEAD': '',
@@ -262,9 +262,18 @@ test('volumes become storage, copies or directories of the host', async () => {
     Object.entries(storage).map(
       ([path, { name, size }]) => `${path} ${name.replace(/-\w{6}$/, '')} ${size}`,
     ),
-    ['/var/data data 2048', '/cache anonymous-web-cache 1024', '/uploads folder-empty 1024'],
+    [
+      '/var/data data 2048',
+      '/cache anonymous-web-cache 1024',
+      '/uploads folder-empty 1024',
+      '/app copy-app 1024',
+      '/app/node_modules anonymous-web-app-node_modules 1024',
+    ],
   )
-  assert.equal(files, { '/app/main.js': './app/main.js', '/etc/a.conf': './a.conf' })
+  assert.equal(files, {
+    '/app/main.js': { source: './app/main.js', into_storage: true },
+    '/etc/a.conf': { source: './a.conf', read_only: true },
+  })
   assert.equal(volumes, ['/srv:/srv:ro', '/mnt/nas:/nas'])
 })
 

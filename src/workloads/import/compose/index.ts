@@ -57,6 +57,7 @@ export interface Conversion {
 export async function convertProject(project: Project, site: Site): Promise<Conversion> {
   const { findings, services, top } = project
   findings.attempt(() => top.get('x-meseta', 'folders')?.as(oneOf('live', 'copy')))
+  findings.attempt(() => top.get('x-meseta', 'folder_writes')?.as(oneOf('keep', 'discard')))
   const outlines = [...services].flatMap(
     ([key, value]) => findings.attempt(() => outlineOf(key, value, project, site)) ?? [],
   )

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, posix, relative } from 'node:path'
 import { FILES_BYTES_MAX, FILES_COUNT_MAX } from '../../../../protocol/work/task-files.ts'
-import { isBelow } from '../../task-files.ts'
+import { isBelow, type TaskFile } from '../../task-files.ts'
 import { countOf } from './deploy.ts'
 import { filesAt, fingerprintOf, isEmptyFolder, isMissing, pathOf, shownPath } from './disk.ts'
 import { configOf, type SecretSource, secretOf } from './grants.ts'
@@ -10,7 +10,7 @@ import { type Mount, STORAGE_DEFAULT } from './mount-list.ts'
 import type { Outline } from './outline.ts'
 import type { Project } from './project.ts'
 import { labelOf, labels } from './site.ts'
-import type { NamedStore, Store, Stores } from './stores.ts'
+import { hasCopies, type NamedStore, type Store, type Stores } from './stores.ts'
 import type { Fields } from './task.ts'
 import type { Value } from './value.ts'
 
@@ -26,6 +26,7 @@ export interface OwnStorage {
 }
 
 const FILE_NAME = /[^/]\.[a-z]{2,6}$/i
+const DATA_FILE = /\.(?:db|sqlite3?|rdb|aof)$/i
 const OF_SYSTEM = /^\/(?:etc|dev|proc|sys|run|var\/run|usr|lib)\//
 
 type Piece = readonly [target: string, path: string]
@@ -37,7 +38,7 @@ export class Mounts {
   /** The following are by target. */
   readonly named = new Map<string, Fields>()
   /** Sources are relative to the project's directory. */
-  readonly files = new Map<string, string | { readonly content: string }>()
+  readonly files = new Map<string, string | TaskFile>()
   readonly secrets = new Map<string, string>()
   readonly secretSources: SecretSource[] = []
   readonly tmpfs: Array<readonly [at: Value, target: string, options: string]> = []
@@ -107,10 +108,11 @@ export class Mounts {
     const store = this.#stores.of(mount)
     if (this.#isLeftOut(mount, store.kind)) return
     this.#checkMissingFile(mount, store.kind)
+    this.#checkWritableCopy(mount, store)
     this.#warnOfSharing(mount, store.kind)
     if (type === 'tmpfs') this.tmpfs.push([at, target, source])
     else if (store.kind === 'named') this.#named(mount, store)
-    else if (store.kind === 'own') this.#own(mount)
+    else if (store.kind === 'own') this.#own(mount, hasCopies(store))
     else if (store.kind === 'live') this.#live(mount)
     else if (store.kind === 'host') this.#ofHost(mount)
     else if (type === 'folder') this.#copied(mount, store.kind === 'copy')
@@ -151,6 +153,20 @@ export class Mounts {
       )
   }
 
+  /** Any other mount replaces the instances, and with them what they have written to their copies. */
+  #checkWritableCopy(mount: Mount, store: Store): void {
+    const { at, key, type, source, target, isReadOnly } = mount
+    const isChosen = this.#project.top.get('x-meseta', 'folder_writes') !== undefined
+    if (type !== 'folder' || isReadOnly || isChosen || !this.#stores.hasWritableCopy(mount)) return
+    // The copies are those of configs inside it.
+    const hadStorage = Object.hasOwn(this.#outline.stored?.task.storage ?? {}, target)
+    if (store.kind === 'live' || (hadStorage && !hasCopies(store))) return
+    const outcome = store.kind === 'copy' ? 'make it read-only' : 'make it storage that keeps them'
+    throw at.error(
+      `is a copy in the running ${key}, where writes end with their instance. If it only reads there, add :ro. Otherwise save its writes to ${shownPath(source)} first, with "meseta service exec ${this.#project.name}/${key} -- tar -cC ${posix.dirname(target)} ${posix.basename(target)}". Then write at the top of the file "x-meseta: { folder_writes: keep }" to ${outcome}, or "x-meseta: { folder_writes: discard }" to leave it as it is`,
+    )
+  }
+
   #warnOfSharing({ at, type, target, isReadOnly }: Mount, kind: Store['kind']): void {
     const { value, stored } = this.#outline
     const isShared = type !== 'path' && (kind === 'named' || kind === 'live') && !isReadOnly
@@ -170,20 +186,32 @@ export class Mounts {
   #isCopy(mount: Mount): boolean {
     if (mount.type !== 'folder') return false
     const store = this.#project.findings.attempt(() => this.#stores.of(mount))
-    return store?.kind === 'copy' || (store?.kind === 'named' && store.hasCopies === true)
+    return (
+      store?.kind === 'copy' ||
+      (store?.kind === 'named' && hasCopies(store) && this.#stores.liesOnTop(mount))
+    )
   }
 
   #named(mount: Mount, { name, megabytes, subpath, hasCopies }: NamedStore): void {
     const { at, type, source, target, isReadOnly } = mount
     this.named.set(target, { name, size: megabytes, read_only: isReadOnly || undefined, subpath })
     if (type !== 'folder') return
-    if (hasCopies) {
+    if (hasCopies && !this.#stores.liesOnTop(mount)) this.#fill(mount, `the storage ${name}`)
+    else if (hasCopies) {
       this.#copy(at, this.#entriesOf(mount, target, source))
+    } else this.#warnOfStorage(mount, `the storage ${name}`)
+  }
+
+  /** Storage gets the files of its folder, and keeps what instances write. */
+  #fill(mount: Mount, storage: string): void {
+    const { at, source, target, isReadOnly } = mount
+    const holes = [...this.#holesOf(mount), ...this.#mountInner(mount)]
+    if (!isMissing(source)) this.#copy(at, around(holes, target, source), { into_storage: true })
+    if (!isReadOnly && !this.#stores.wasFilled(mount))
       this.#warn(
         at,
-        `becomes the shared storage ${name}, with a copy of each entry of ${shownPath(source)} on top: what an instance writes into such a copy is lost`,
+        `becomes ${storage} on an agent, which starts with the files of ${shownPath(source)} and keeps what instances write. If they only read it, add :ro`,
       )
-    } else this.#warnOfStorage(mount, `the storage ${name}`)
   }
 
   /** The entries of a folder with files in them. Those that are mounted themselves stay open. */
@@ -209,7 +237,7 @@ export class Mounts {
     )
   }
 
-  #own(mount: Mount): void {
+  #own(mount: Mount, hasCopies: boolean): void {
     const { at, type, source, target, subpath, megabytes = STORAGE_DEFAULT } = mount
     const shown = type === 'folder' ? shownPath(source) : source
     const volume = type === 'volume' ? source : ''
@@ -220,7 +248,8 @@ export class Mounts {
       volume,
       source: type === 'anonymous' ? undefined : shown,
     })
-    if (type === 'folder') this.#warnOfStorage(mount, 'storage')
+    if (hasCopies) this.#fill(mount, 'storage')
+    else if (type === 'folder') this.#warnOfStorage(mount, 'storage')
     if (mount.isReadOnly) this.#warn(at, "is not read-only: an instance's own storage is writable")
     if (subpath !== undefined)
       this.#warn(at, "has no subpath: an instance's own storage is mounted whole")
@@ -281,29 +310,40 @@ export class Mounts {
       )
   }
 
-  #copied(mount: Mount, exists: boolean): void {
+  /** What other mounts write inside the folder shows here too. Returns their paths. */
+  #mountInner(mount: Mount): string[] {
     const { at, source, target, isReadOnly } = mount
-    const holes = this.#holesOf(mount)
-    // What other mounts write inside the folder shows here too.
+    const places: string[] = []
     for (const inner of this.#stores.inside(mount)) {
       const store = this.#project.findings.attempt(() => this.#stores.of(inner))
       const place = posix.join(target, relative(source, inner.source))
       const isFree = !this.#all.some((each) => each.target === place)
       if (store?.kind !== 'named' || store.subpath !== undefined || !isFree) continue
       this.#named({ ...inner, at, target: place, isReadOnly }, store)
-      holes.push(place)
+      places.push(place)
     }
-    if (exists) this.#copy(at, around(holes, target, source))
+    return places
+  }
+
+  #copied(mount: Mount, exists: boolean): void {
+    const { at, source, target, isReadOnly } = mount
+    const holes = [...this.#holesOf(mount), ...this.#mountInner(mount)]
+    // Only a single file gets here writable. It cannot be storage, so a write must fail.
+    const isGuarded = !isReadOnly && !this.#stores.discardsWrites
+    if (isGuarded && exists && (DATA_FILE.test(source) || statSync(source).size === 0))
+      throw at.error(
+        `is a file for data, which cannot last on another host by itself: mount the folder that has ${shownPath(source)}, or a named volume. If the service only reads it, add :ro`,
+      )
+    if (exists)
+      this.#copy(at, around(holes, target, source), isGuarded ? { read_only: true } : undefined)
     else if (holes.some((each) => isBelow(each, target) && this.named.has(each)))
       this.#warn(at, `shows only the storage inside it: ${shownPath(source)} does not exist`)
     else this.#warn(at, `is not mounted: ${shownPath(source)} does not exist`)
-    if (isReadOnly) return
-    const couldBeLive = this.#stores.isHere && !this.#stores.wantsCopies
-    const why = couldBeLive && this.#stores.wasCopied(mount) ? ' until you remove the project' : ''
-    this.#warn(
-      at,
-      `is copied${why}: what an instance writes there is lost. Add :ro, or use a named volume for data`,
-    )
+    if (isGuarded)
+      this.#warn(
+        at,
+        'becomes a read-only copy. Add :ro, or mount its folder if the service writes to it',
+      )
   }
 
   /** The paths that a copy leaves to the image. */
@@ -315,7 +355,7 @@ export class Mounts {
     return existsSync(join(source, '.git')) ? [...holes, `${target}/.git`] : holes
   }
 
-  #copy(at: Value, pieces: readonly Piece[]): void {
+  #copy(at: Value, pieces: readonly Piece[], flags?: TaskFile): void {
     const total = { files: 0, bytes: 0 }
     for (const [target, path] of pieces) {
       for (const { bytes } of filesAt(path)) {
@@ -325,8 +365,9 @@ export class Mounts {
             `has more than ${FILES_COUNT_MAX} files or ${FILES_BYTES_MAX / 2 ** 20} MiB: put them into the image, or use a named volume for data`,
           )
       }
-      const source = relative(this.#project.directory, path)
-      this.files.set(target, source.startsWith('../') ? source : `./${source}`)
+      const inside = relative(this.#project.directory, path)
+      const source = inside.startsWith('../') ? inside : `./${inside}`
+      this.files.set(target, flags === undefined ? source : { source, ...flags })
     }
   }
 

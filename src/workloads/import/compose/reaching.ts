@@ -2,7 +2,9 @@
  * Collects the ports on which the services of a project reach each other across hosts
  * (undeclared-ports.ts). On one host, a name leads to every port.
  */
+
 import { resolve } from 'node:path'
+import { longForm } from '../../task-files.ts'
 import { textsAt } from './disk.ts'
 import { type Group, membersOf } from './documents.ts'
 import type { ImageConfigs } from './images.ts'
@@ -63,9 +65,11 @@ export class PortFinder {
 function wordingOf({ value, env, task, health, mounts }: Member, { directory }: Project): Wording {
   const build = value.get('build')
   const context = build?.isTable ? buildContext(build) : undefined
-  const files = [...mounts.files.values()].flatMap((file) =>
-    typeof file === 'string' ? textsAt(resolve(directory, file)) : file.content,
-  )
+  const files = [...mounts.files.values()]
+    .map(longForm)
+    .flatMap(({ source, content = '' }) =>
+      source === undefined ? content : textsAt(resolve(directory, source)),
+    )
   return {
     env,
     command: [task.command, task.args, health?.command]

@@ -5,7 +5,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { posix, relative } from 'node:path'
 import { ownStorage } from '../../storage.ts'
-import { isBelow } from '../../task-files.ts'
+import { isBelow, longForm, type TaskFiles } from '../../task-files.ts'
 import { countOf, modeOf, patternOf } from './deploy.ts'
 import { isEmptyFolder } from './disk.ts'
 import { isOnManyHosts } from './hosts.ts'
@@ -20,15 +20,19 @@ export interface NamedStore {
   readonly name: string
   readonly megabytes: number | undefined
   readonly subpath?: string | undefined
-  /** Copies of what the folder holds lie on top of the storage. */
+  /** It gets the files of the folder. */
   readonly hasCopies?: boolean
+}
+
+export interface OwnStore extends Pick<NamedStore, 'hasCopies'> {
+  readonly kind: 'own'
 }
 
 /**
  * `own`: storage of each instance. `live`: the path on the command's machine. `host`: the path on
  * whichever host. `none`: nothing is mounted.
  */
-export type Store = NamedStore | { readonly kind: 'own' | 'live' | 'host' | 'copy' | 'none' }
+export type Store = NamedStore | OwnStore | { readonly kind: 'live' | 'host' | 'copy' | 'none' }
 
 export interface Layout {
   readonly isOneHost: boolean
@@ -49,6 +53,8 @@ export class Stores {
   readonly isHere: boolean
   /** Whether the file turns live folders off. */
   readonly wantsCopies: boolean
+  /** Whether the file accepts that writes to a copy end with their instance. */
+  readonly discardsWrites: boolean
   /** Whether all agents are on the command's machine. */
   readonly isOnlyHere: boolean
 
@@ -58,6 +64,7 @@ export class Stores {
     this.#mounts = mounts
     this.#layout = layout
     this.wantsCopies = project.top.get('x-meseta', 'folders')?.content === 'copy'
+    this.discardsWrites = project.top.get('x-meseta', 'folder_writes')?.content === 'discard'
     const { localHosts = [], hosts = [], hasOtherHosts = true } = layout.cluster ?? {}
     this.isOnlyHere = !hasOtherHosts
     const local = localHosts.map(patternOf)
@@ -138,7 +145,7 @@ export class Stores {
     const isPrivate = type === 'anonymous' && users.length === 1
     if (isPrivate && this.#seesDataOfMain(mount)) return { kind: 'own' }
     if (isPrivate && !this.#isMain(mount) && !this.hasOwnData(mount))
-      return this.#outline(mount.key).joins === undefined
+      return this.#outline(mount.key).joins === undefined && !this.#isInStoredFolder(mount)
         ? { kind: 'none' }
         : this.#fresh(named, mount)
     if (isPrivate && this.#isReplicated(mount)) return { kind: 'own' }
@@ -151,7 +158,7 @@ export class Stores {
    * Over several hosts, a service has for itself what no other mounts. But the data of a named volume
    * must follow its name. Only a document keeps to own storage, since its cluster may have some.
    */
-  #fresh(named: NamedStore, mount: Mount): Store {
+  #fresh(named: NamedStore, mount: Mount): NamedStore | OwnStore {
     if (this.#layout.isOneHost || this.#usersOf(mount).length > 1) return named
     const isNew = mount.type === 'anonymous' || this.#layout.cluster !== undefined
     if (isNew && this.#isAtPathOfPart(mount) && !this.#isReplicated(mount)) return named
@@ -163,6 +170,14 @@ export class Stores {
     const isPlain = !mount.isPublic && !mount.isReadOnly && mount.subpath === undefined
     const isAlone = !this.#isReplicated(mount) && this.inside(mount).length === 0
     return isPlain && isAlone && !this.#isOfInactive(mount) ? { kind: 'own' } : named
+  }
+
+  /** Such a volume keeps the image's files visible, as `/app/node_modules` below `/app`. */
+  #isInStoredFolder({ key, target }: Mount): boolean {
+    const around = this.#mounts.filter(
+      (each) => each.key === key && each.type === 'folder' && isBelow(target, each.target),
+    )
+    return !this.discardsWrites && around.some((each) => hasCopies(this.of(each)))
   }
 
   /** Own storage shows in all tasks of an instance, so it needs a path that no other has. */
@@ -199,6 +214,8 @@ export class Stores {
     if (isFile || users.every(({ isReadOnly }) => isReadOnly))
       return { kind: found === undefined ? 'none' : 'copy' }
     if (isEmptyFolder(path)) return this.#fresh(this.#named('folder', path), mount)
+    if (!this.discardsWrites)
+      return { ...this.#fresh(this.#named('copy', path), mount), hasCopies: true }
     const sharers = [...users, ...this.inside(mount)].filter(
       ({ source }) => !statSync(source, { throwIfNoEntry: false })?.isFile(),
     )
@@ -216,7 +233,8 @@ export class Stores {
       this.#layout.cluster?.storage.has(name),
     )
     if (known !== undefined) return known
-    if (this.#usersOf(mount).some((each) => this.hasOwnData(each))) return { kind: 'own' }
+    if (this.#usersOf(mount).some((each) => this.hasOwnData(each)))
+      return { kind: 'own', hasCopies: this.wasFilled(mount) }
     const [outer] = this.#mounts
       .filter(({ type, source }) => type === 'folder' && isBelow(path, source))
       .sort((a, b) => b.source.length - a.source.length)
@@ -299,13 +317,39 @@ export class Stores {
     return volumes.some((each) => `${each}:`.startsWith(`${source}:${target}:`))
   }
 
-  wasCopied({ key, target }: Mount): boolean {
-    const paths = Object.keys(this.#outline(key).stored?.task.files ?? {})
+  wasCopied(mount: Mount): boolean {
+    return this.#storedCopies(mount).length > 0
+  }
+
+  /** Whether its running instances can write to a copy of their own. */
+  hasWritableCopy(mount: Mount): boolean {
+    return !this.wasFilled(mount) && this.#storedCopies(mount).some((file) => !file.read_only)
+  }
+
+  /** Whether the copies of a folder lie on top of its storage. They must not hide what it has kept. */
+  liesOnTop(mount: Mount): boolean {
+    return this.discardsWrites && !this.wasFilled(mount)
+  }
+
+  /** Whether the cluster copies the folder into storage already. */
+  wasFilled(mount: Mount): boolean {
+    const copies = this.#usersOf(mount).flatMap((each) => this.#storedCopies(each))
+    return copies.some(({ into_storage }) => into_storage)
+  }
+
+  #storedCopies({ key, target }: Mount) {
+    const files = (this.#outline(key).stored?.task.files ?? {}) as TaskFiles
     // Files of other mounts and of configs may lie inside it.
     const others = this.#mounts.filter((each) => each.key === key && isBelow(each.target, target))
     const isOwn = (path: string) => !others.some((each) => `${path}/`.startsWith(`${each.target}/`))
-    return paths.some((path) => path === target || (isBelow(path, target) && isOwn(path)))
+    return Object.entries(files).flatMap(([path, file]) =>
+      path === target || (isBelow(path, target) && isOwn(path)) ? longForm(file) : [],
+    )
   }
+}
+
+export function hasCopies(store: Store | undefined): boolean {
+  return store !== undefined && 'hasCopies' in store && store.hasCopies === true
 }
 
 function overlap({ source: a }: Mount, { source: b }: Mount): boolean {

@@ -1,0 +1,11 @@
+/** Carries out one job of sent-files-job.ts. It prints the conflicts, or why it has failed. */
+import { readFileSync } from 'node:fs'
+import { copySentFiles } from './sent-files.ts'
+
+try {
+  const job = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8'))
+  console.log(copySentFiles(job).slice(0, 10).join(', '))
+} catch (error) {
+  console.log((error as Error).message)
+  process.exitCode = 1
+}
