@@ -44,7 +44,7 @@ import {
   versionOf,
 } from './service.ts'
 import type { ServicesState } from './state.ts'
-import { replicasOf } from './state-replicas.ts'
+import { explainQuorum, replicasOf } from './state-replicas.ts'
 import { explainUnserved } from './traffic/unserved.ts'
 import { awaitsPromotion } from './updates/updates.ts'
 import { documentOfVersion } from './updates/versions.ts'
@@ -72,6 +72,10 @@ export function serviceState(
     silenceOf(doubtful),
     maybe('PREEMPTED', explainPreempted(service)),
     ...(direct.some(Boolean) ? direct : [other]),
+    explainQuorum(service, nowMs, {
+      silent: state.silentAgents.ids,
+      blocked: state.data.obstacles,
+    }),
     maybe('PORT_UNSERVED', explainUnserved(state, service)),
     service.unrestored && because('DATA_UNRESTORED', 'the restore of its data has not finished'),
   ]
