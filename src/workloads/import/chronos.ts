@@ -37,6 +37,7 @@ export interface ChronosJob {
     readonly image?: string
     readonly network?: string
     readonly networkName?: string
+    readonly forcePullImage?: boolean
     readonly parameters?: readonly Parameter[]
     readonly volumes?: readonly Volume[]
   }
@@ -51,10 +52,9 @@ const fields = object({
   ...accepted('cpus', 'mem', 'disk', 'retries', 'concurrent', 'highPriority'),
   ...accepted('maxCompletionTime', 'runAsUser', 'environmentVariables', 'constraints'),
   container: object({
-    ...accepted('type', 'image', 'network', 'networkName', 'parameters'),
+    ...accepted('type', 'image', 'network', 'networkName', 'parameters', 'forcePullImage'),
     volumes: list(object(accepted('containerPath', 'hostPath', 'mode', 'external'))),
     networkInfos: ignored('name the network with net, and its ports with ports'),
-    forcePullImage: ignored('agents decide when they pull an image'),
   }),
   fetch: list(
     fetched({ output_file: ignored('files are fetched into the sandbox, under their own names') }),
@@ -85,8 +85,13 @@ export function chronosJobsOf(content: unknown): ChronosJob[] {
 /** @param all all jobs of the document, to determine how parents may end */
 export function fromChronos(job: ChronosJob, all: readonly ChronosJob[]): Imported {
   const notes = unconvertedNotes(job, fields)
-  const { name, command = '', schedule, parents = [], container = {} } = job
-  if (job.disabled) notes.push(`it was disabled: "meseta job pause ${nameOf(name)}" does the same`)
+  const { name, command = '', container = {} } = job
+  // A document cannot pause its job, which must not run because of an import.
+  const { schedule, parents = [] } = job.disabled ? {} : job
+  if (job.disabled)
+    notes.push(
+      `it was disabled, so it runs only when you start it. It had ${job.schedule ? `the schedule ${job.schedule}` : `the parents ${job.parents?.join(', ')}`}`,
+    )
   if (/CHRONOS_/.test(command))
     notes.push('the command uses CHRONOS_ variables: use MESETA_JOB and similar variables')
   const env = Object.fromEntries(
@@ -100,7 +105,7 @@ export function fromChronos(job: ChronosJob, all: readonly ChronosJob[]): Import
   })
   const files = [...(job.fetch ?? []).map(({ uri }) => uri), ...(job.uris ?? [])]
   const isOnHost = (container.network ?? 'HOST').toUpperCase() === 'HOST'
-  const zone = job.scheduleTimeZone
+  const zone = schedule && job.scheduleTimeZone
   return {
     kind: 'job',
     name: nameOf(name),

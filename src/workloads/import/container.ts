@@ -13,6 +13,7 @@ export interface Volume {
   readonly mode?: string
   readonly persistent?: { readonly size?: number }
   readonly secret?: string
+  readonly external?: { readonly name?: string; readonly size?: number }
 }
 
 /** The parameters that become fields. */
@@ -22,6 +23,7 @@ interface Image {
   readonly image?: string | undefined
   readonly type?: string | undefined
   readonly parameters?: readonly Parameter[] | undefined
+  readonly forcePullImage?: boolean | undefined
 }
 
 /**
@@ -30,7 +32,7 @@ interface Image {
  * @param user a user of the host
  */
 export function imageFields(
-  { image, type = 'DOCKER', parameters = [] }: Image,
+  { image, type = 'DOCKER', parameters = [], forcePullImage }: Image,
   user: string | undefined,
   notes: string[],
 ) {
@@ -49,6 +51,7 @@ export function imageFields(
     ...((own || user) && { user: own || user }),
     ...((own || (isDocker && !user)) && { image_user: true }),
     ...defined({ workdir, stop_signal }),
+    ...(forcePullImage === true && { pull_policy: 'always' }),
     ...(all('cap-add').length > 0 && { cap_add: all('cap-add') }),
   }
 }
@@ -59,7 +62,7 @@ export function imageFields(
  */
 export function volumeFields(given: readonly Volume[], notes: string[]) {
   const volumes: string[] = []
-  const storage: Record<string, number> = {}
+  const storage: Record<string, number | { readonly name: string }> = {}
   const used = new Set<Volume>()
   for (const volume of given) {
     const { containerPath, persistent } = volume
@@ -72,10 +75,21 @@ export function volumeFields(given: readonly Volume[], notes: string[]) {
     used.add(volume).add(mount ?? volume)
     notes.push(`the volume ${path} starts empty: copy the data from Marathon's volume`)
   }
-  for (const { hostPath, containerPath, mode, secret } of given.filter((each) => !used.has(each))) {
+  for (const volume of given.filter((each) => !used.has(each))) {
+    const { hostPath, containerPath, mode, secret, external } = volume
     if (hostPath?.startsWith('/'))
       volumes.push(`${hostPath}:${containerPath}${mode === 'RO' ? ':ro' : ''}`)
-    else if (!secret)
+    else if (external?.name) {
+      // Without a size, "apply" refuses it until it exists, so that no program starts without its data.
+      const name = external.name.replaceAll(/[^\w.-]+/g, '-')
+      storage[containerPath.replace(/(?<=.)\/+$/, '')] = {
+        name,
+        ...(mode === 'RO' && { read_only: true }),
+      }
+      notes.push(
+        `the external volume ${external.name} becomes storage: create it with "meseta storage create ${name} --size SIZE", and copy its data`,
+      )
+    } else if (!secret)
       notes.push(
         `the volume ${containerPath} is not converted: use volumes with a directory of the host`,
       )

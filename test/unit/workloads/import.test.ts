@@ -307,4 +307,38 @@ test('a job keeps its schedule and time zone, and runs after its parents', () =>
   assert.match(notes.join(), /^owner is not converted/)
 })
 
+test('an import starts no second writer, no disabled job, and nothing without its volume', () => {
+  const documentOf = (given: object) => importDocuments(given)[0]!.document
+  const app = (volume: object, more = {}) => ({
+    id: '/db',
+    container: {
+      docker: { image: 'db', forcePullImage: true },
+      volumes: [{ containerPath: '/data', ...volume }],
+    },
+    ...more,
+  })
+  const onHost = { hostPath: '/srv/db', mode: 'RW' }
+  const strategy = (maximumOverCapacity: number) => ({ upgradeStrategy: { maximumOverCapacity } })
+  assert.equal(
+    [
+      app(onHost),
+      app(onHost, strategy(1)),
+      app(onHost, strategy(0.5)),
+      app({ ...onHost, mode: 'RO' }),
+    ].map((each) => documentOf(each).update),
+    [{}, {}, { surge: '50%' }, { surge: '100%' }],
+  )
+  const { storage, pull_policy } = documentOf(app({ external: { name: 'ebs/db' } }))
+  assert.equal([storage, pull_policy], [{ '/data': { name: 'ebs-db' } }, 'always'])
+  for (const trigger of [{ schedule: 'R/2020-01-01T00:00:00Z/PT1H' }, { parents: ['a'] }]) {
+    const { schedule, after } = documentOf({
+      name: 'purge',
+      command: 'purge',
+      disabled: true,
+      ...trigger,
+    })
+    assert.equal([schedule, after], [undefined, undefined])
+  }
+})
+
 test.run()

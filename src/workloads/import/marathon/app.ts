@@ -57,6 +57,7 @@ interface Container {
   readonly portMappings?: readonly AppPort[]
   readonly docker?: {
     readonly image?: string
+    readonly forcePullImage?: boolean
     readonly parameters?: readonly Parameter[]
     /** Older apps have these here. */
     readonly network?: string

@@ -57,7 +57,7 @@ const docker = object({
   image: text,
   network: oneOf(['HOST', 'BRIDGE', 'NONE'], 'is not HOST or BRIDGE: use networks'),
   portMappings,
-  forcePullImage: ignored('agents decide when they pull an image'),
+  forcePullImage: flag,
   privileged: refused('give the service privileged = true in a document'),
   parameters: list(
     where(

@@ -2,6 +2,7 @@
 
 import { defined } from '../../../base/defined.ts'
 import { referenceProblem } from '../../../security/secrets/index.ts'
+import { writtenPaths } from '../../written-paths.ts'
 import { placeFrom } from '../constraints.ts'
 import { imageFields, volumeFields } from '../container.ts'
 import type { Imported } from '../imported.ts'
@@ -30,8 +31,11 @@ export function fromMarathon({ app, name, after, notes: found }: FoundApp): Impo
   const health = healthOf(app, notes)
   const { minimumHealthCapacity: least = 1, maximumOverCapacity: over = 1 } =
     app.upgradeStrategy ?? {}
+  // Marathon shows its default in every app, so that is no consent to a second writer.
+  const hasExternal = container.volumes?.some(({ external }) => external?.name)
+  const isExclusive = over === 1 && (hasExternal || writtenPaths(volumes).length > 0)
   const update = {
-    surge: percentage(over),
+    ...(!isExclusive && { surge: percentage(over) }),
     ...(least < 1 && { min_available: percentage(least) }),
   }
   const grace = app.taskKillGracePeriodSeconds
