@@ -5,7 +5,14 @@ import type { ClusterClient } from '../../../cluster/connection.ts'
 import * as option from '../../../settings/option.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { localAuthor } from '../../../submit/applying.ts'
-import { describeService, inAllRoles, roleOf, roleSetting } from '../../../submit/client.ts'
+import {
+  describeJob,
+  describeService,
+  inAllRoles,
+  roleOf,
+  roleSetting,
+  unlessMissing,
+} from '../../../submit/client.ts'
 import {
   isOutdated,
   isUnknown,
@@ -16,6 +23,7 @@ import {
 } from '../../../submit/images.ts'
 import { exactWorkload, namesInRole, resolveWorkloads } from '../../../submit/names.ts'
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
+import { labelOf, labels } from '../../../workloads/import/compose/site.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { checkRoom, follow } from './updates.ts'
 
@@ -39,9 +47,13 @@ export const pull = clusterCommand({
     project_name: option.text('all services of this Compose project, or of this role', 'NAME', {
       short: 'p',
     }),
+    without_jobs: option.flag(
+      'update even if a job of the Compose project, such as a migration, has the same image',
+    ),
     dry_run: option.flag('change nothing'),
   },
-  async run({ options: { project_name: project, dry_run, output }, operands, client, terminal }) {
+  async run({ options, operands, client, terminal }) {
+    const { project_name: project, without_jobs, dry_run, output } = options
     if ((project === '') === (operands.length === 0))
       throw usage('give either the names of services, or a project with -p')
     const names = project
@@ -59,6 +71,11 @@ export const pull = clusterCommand({
     const outdated = [...new Set(due.map(({ service }) => service))].filter(
       (name) => !dry_run && !problems.some(({ service }) => service === name),
     )
+    if (!without_jobs)
+      await refuseSkippedJobs(
+        client,
+        due.filter(({ service }) => outdated.includes(service)),
+      )
     for (const name of outdated) {
       const warn = await checkRoom(client, name, (await describeService(client, name)).document)
       const own = rows.filter(({ service }) => service === name)
@@ -66,12 +83,6 @@ export const pull = clusterCommand({
       else await updateImages(client, name, own, localAuthor())
       warn(terminal)
     }
-    const role = project && outdated[0] && roleOfName(outdated[0])
-    const jobs = role ? await namesInRole(client, 'job', role) : []
-    if (jobs.length > 0)
-      terminal.note(
-        `warning: these jobs do not run again: ${jobs.join(', ')}. To run one: meseta job start ${role}/${jobs[0]}. If a new image needs them first, set pull_policy: always, and use "meseta apply"`,
-      )
     // Standard output is for the list.
     const progress =
       output === 'json' || output === 'name' ? { ...terminal, out: terminal.err } : terminal
@@ -82,6 +93,27 @@ export const pull = clusterCommand({
     return code
   },
 })
+
+/** `apply` runs such a job before its services change. Without it, new code would meet the old schema. */
+async function refuseSkippedJobs(client: ClusterClient, due: readonly Row[]): Promise<void> {
+  for (const { service, name: image } of due) {
+    const { document, service: state } = await describeService(client, service)
+    const [project, role] = [projectOf(document), roleOfName(state.name)]
+    if (project === undefined || role === undefined) continue
+    for (const job of await namesInRole(client, 'job', role)) {
+      const found = await unlessMissing(describeJob(client, qualifyName(job, role)))
+      if (projectOf(found?.document) === project && found?.document.image === image)
+        throw usage(
+          `the job ${role}/${job} has the image of ${service}, and would not run before its update`,
+          'Give both "pull_policy: always", and use "meseta apply". If the new image needs no such run, add --without-jobs.',
+        )
+    }
+  }
+}
+
+function projectOf(document: Readonly<Record<string, unknown>> | undefined): string | undefined {
+  return labelOf(document, labels.project)
+}
 
 /** A project's role is its name, below the `--role` role or the team's role. */
 async function servicesOf(client: ClusterClient, project: string): Promise<string[]> {

@@ -300,14 +300,9 @@ export class Mounts {
   }
 
   #ofHost(mount: Mount): void {
-    const { at, source, target, isReadOnly } = mount
+    const { source, target, isReadOnly } = mount
     if (this.#stores.isHere && isMissing(source)) this.#useHere(mount)
     this.volumes.push(`${source}:${target}${isReadOnly ? ':ro' : ''}`)
-    if (!isReadOnly)
-      this.#warn(
-        at,
-        `is ${source} of whichever host runs the instance: for data, use a named volume or a placement`,
-      )
   }
 
   /** What other mounts write inside the folder shows here too. Returns their paths. */
