@@ -22,7 +22,7 @@ export const InspectImage = member(
     digest: Type.Optional(Type.String()),
     /** What stands in for it if the image was stored without its digest. */
     content: Type.Optional(Type.String()),
-    /** `Volumes`, `Healthcheck` and `ExposedPorts` of an image in a registry. */
+    /** `Volumes`, `Healthcheck` and `ExposedPorts` of the image. */
     config: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
     /** Why the image cannot be read. */
     problem: Type.Optional(Type.String()),

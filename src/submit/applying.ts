@@ -9,6 +9,7 @@ import { timestampWithZone } from '../terminal/times.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
 import type { WorkloadDocuments } from '../workloads/spec.ts'
 import { callScheduler } from './client.ts'
+import { refuseUnkeptVolumes } from './image-volumes.ts'
 import { withImageWarnings, withNewImages } from './images.ts'
 import { type PackedWork, packFiles, sendFiles } from './local-files.ts'
 import {
@@ -38,6 +39,7 @@ export async function applyWork(
   const { documents } = packed
   const hasServices = Object.keys(documents.service ?? {}).length > 0
   const plan = planned ?? (hasServices ? await dryRun(client, packed) : [])
+  await refuseUnkeptVolumes(client, documents, plan)
   const rolling = plan.filter(({ kind, change }) => kind === 'service' && change === 'replace')
   // Afterwards, the first new instance may already have taken the room that it needed.
   const explained = rolling.length === 0 ? [] : await explainChanges(client, documents, rolling)
@@ -61,6 +63,7 @@ export async function planWork(
   const packed = await packFiles(given)
   const { documents, files } = packed
   const changes = planned ?? (await dryRun(client, packed))
+  await refuseUnkeptVolumes(client, documents, changes)
   return explainChanges(client, documents, await withWarnings(client, documents, changes), files)
 }
 

@@ -26,20 +26,22 @@ export async function newestImages(client: ClusterClient, name: string, images?:
 /** Has the cluster read an image with the logins of a role. Rejects with the reason if it cannot. */
 export async function readInCluster(
   client: ClusterClient,
-  role: string,
+  role: string | undefined,
   image: string,
+  timeoutMs?: number,
 ): Promise<object> {
-  const read_image = { name: qualifyName('image', role), image }
-  const { config, problem } = (await callScheduler(patient(client), ReadImage, { read_image }))
-    .read_image
+  const read_image = { name: role === undefined ? 'image' : qualifyName('image', role), image }
+  const { config, problem } = (
+    await callScheduler(patient(client, timeoutMs), ReadImage, { read_image })
+  ).read_image
   if (config === undefined) throw new Error(problem)
   return config
 }
 
-function patient(client: ClusterClient): ClusterClient {
+function patient(client: ClusterClient, timeoutMs = INSPECTION_MS + 20_000): ClusterClient {
   return {
     ...client,
-    request: (subject, document) => client.request(subject, document, INSPECTION_MS + 20_000),
+    request: (subject, document) => client.request(subject, document, timeoutMs),
   }
 }
 
@@ -158,7 +160,7 @@ function isTag(image: string): boolean {
   return source.ok && source.value.isRemote && !image.includes('@')
 }
 
-function documentOf(services: WorkloadDocuments['service'], { name }: AnsweredChange) {
+export function documentOf(services: WorkloadDocuments['service'], { name }: AnsweredChange) {
   return (
     services[name] ??
     Object.entries(services).find(([key]) => shortName(key) === shortName(name))?.[1]

@@ -92,19 +92,24 @@ export function findNewest(
   afterEach(names, find, () => then(names.flatMap((name) => found.get(name) ?? [])))
 }
 
-/** For a command that lacks the logins of the cluster. The service need not exist. */
+/**
+ * For a command that lacks the logins or the files of the cluster. The service need not exist.
+ * @param mayReadFiles an agent reads a file with its own rights
+ */
 export function readImage(
   state: ServicesState,
   service: string,
   name: string,
   agents: readonly AgentState[],
   then: (found: Pick<Inspected, 'config' | 'problem'>) => void,
+  mayReadFiles = false,
 ): void {
   const source = imageSource(name)
-  // An agent would read a file with its own rights.
-  if (!source.ok || !source.value.isRemote) then({ problem: 'it is not in a registry' })
+  const isRemote = source.ok && source.value.isRemote
+  const isFile = source.ok && !isRemote && !isInSandbox(name)
+  if (!isRemote && !(isFile && mayReadFiles)) then({ problem: 'it is not in a registry' })
   else
-    lookUp(state, service, ableAgents(agents, true)[0], name, ({ config, problem }) =>
+    lookUp(state, service, ableAgents(agents, isRemote)[0], name, ({ config, problem }) =>
       then(defined({ config, problem })),
     )
 }

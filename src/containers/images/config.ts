@@ -17,7 +17,7 @@ type ConfigReader = (image: string) => Promise<object>
 
 /**
  * The function reads the `config` of each image once, as Docker wrote it, or rejects with a short reason.
- * @param elsewhere is tried if this machine cannot get an image from its registry
+ * @param elsewhere is tried if this machine cannot read an image
  */
 export function imageConfigReader(elsewhere?: ConfigReader): ConfigReader {
   const configs = new Map<string, Promise<object>>()
@@ -27,9 +27,9 @@ export function imageConfigReader(elsewhere?: ConfigReader): ConfigReader {
     const source = imageSource(image)
     if (!source.ok) throw new Error(source.error)
     const { from, isRemote } = source.value
-    if (!isRemote) return (await ofFiles(from)).config ?? {}
-    const registry = registryOf(from)
+    const registry = isRemote ? registryOf(from) : ''
     try {
+      if (!isRemote) return (await ofFiles(from)).config ?? {}
       if (silent.has(registry)) throw new Error(NO_ANSWER)
       return (await ofRegistry(from)).config ?? {}
     } catch (error) {

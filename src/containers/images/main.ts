@@ -191,9 +191,8 @@ function describe(layout: Layout): UnpackedImage {
 
 /** The image that the name stands for now. Its layers are not fetched. */
 async function inspect(): Promise<UnpackedImage> {
-  if (!path.startsWith(remote)) return describe(await readFromHost())
-  const registry = new Registry(job, confidential, answerMs)
-  const layout = await registry.describe(await registry.find(), scratch)
+  const registry = path.startsWith(remote) ? new Registry(job, confidential, answerMs) : undefined
+  const layout = await (registry?.describe(await registry.find(), scratch) ?? readFromHost())
   const { Volumes, Healthcheck, ExposedPorts } = Object(layout.config.config)
   return { ...describe(layout), config: { Volumes, Healthcheck, ExposedPorts } }
 }
