@@ -41,6 +41,7 @@ import type { ServiceDocument, WorkloadDocuments } from '../../../workloads/spec
 import { routesOf } from '../../../workloads/traffic.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { command } from '../../options/command.ts'
+import { sharingSetting } from '../../options/files.ts'
 import { reportUnreadable } from './after-revert.ts'
 
 export const update = command({
@@ -63,6 +64,7 @@ export const update = command({
       'PERCENT',
     ),
     ...leaveStorageSetting,
+    ...sharingSetting,
   },
   run: ({ options, operands, terminal }) => {
     const work = readWork(operands)
@@ -73,10 +75,10 @@ export const update = command({
         `warning: this updates only services, and leaves out ${jobs.length === 1 ? 'the job' : 'the jobs'} ${listed(jobs)}. For jobs: meseta apply -f ${operands[0]}`,
       )
     return withCluster(options, async (client) => {
-      const changes = await applyWork(
-        withConsent(client, { leave_storage: options.leave_storage }),
-        { service },
-      )
+      const { leave_storage, share_data } = options
+      const changes = await applyWork(withConsent(client, { leave_storage, share_data }), {
+        service,
+      })
       terminal.out(renderChanges(changes, options.output, terminal))
       // A service whose instances stay may still show the failure of an earlier update.
       const earlier = new Map<string, number | undefined>()
