@@ -94,6 +94,21 @@ test("a program without the owner's files is refused", slow, async () => {
   assert.is((await fetch(`${up.webAddress}/state`)).status, 401)
 })
 
+test('a further gateway requires the secret too', slow, async () => {
+  const gateway = new Running(['start', '--name', 'second', 'gateway', '--listen', '127.0.0.1:0'])
+  try {
+    const url = /http:\/\/127\.0\.0\.1:\d+/
+    await gateway.says(url)
+    const address = `${url.exec(gateway.stderr + gateway.stdout)}/state`
+    const headers = { authorization: `Bearer ${secret()}` }
+    assert.is((await fetch(address)).status, 401)
+    assert.is((await fetch(address, { headers })).status, 200)
+  } finally {
+    gateway.child.kill()
+    await gateway.ended
+  }
+})
+
 test("the README's framework runs after the printed line", slow, async () => {
   const readme = readFileSync(join(root, 'README.md'), 'utf8')
   writeFileSync(join(examples, 'hello.mjs'), /hello\.mjs`:\s+```js\n(.*?)```/s.exec(readme)![1]!)

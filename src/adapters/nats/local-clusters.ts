@@ -36,6 +36,8 @@ export interface LocalClusterRecord extends ProcessIdentity {
   /** Absent if the brokers are open, or need `nats_credentials`. */
   readonly token?: string
   readonly nats_credentials?: string
+  /** The file with the logins for HTTP. Absent if the cluster is open. */
+  readonly http_credentials?: string
 }
 
 /** Names one more record. The nodes of a cluster find theirs that way, whatever their home is. */

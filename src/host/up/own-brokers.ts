@@ -1,5 +1,6 @@
 /** Starts the brokers of `meseta up`, and lets their owner's programs find them. */
 import { credentialsFileOf } from '../../cluster/connection.ts'
+import { tokenFileOf } from '../../security/http/token-file.ts'
 import { Brokers, type BrokersOptions } from './brokers.ts'
 import { type Access, publish, type RecordOptions } from './record.ts'
 import { startSecured } from './secure.ts'
@@ -19,9 +20,8 @@ export interface OwnBrokers {
   readonly brokers: Brokers
   /** For the owner. */
   readonly access: Access
-  /** With `secure`, the directory with the logins of nodes, and the file with those for HTTP. */
+  /** With `secure`, the directory with the logins of nodes. */
   readonly credentials?: string
-  readonly tokens?: string
   stop(): Promise<void>
   kill(): void
 }
@@ -49,12 +49,13 @@ type Started = Omit<OwnBrokers, 'stop' | 'kill'>
 async function startWithToken(options: OwnBrokersOptions): Promise<Started> {
   const { cluster, secret } = options
   const brokers = await Brokers.start(options)
-  return { brokers, access: { cluster, nats_url: brokers.url, ...(secret && { token: secret }) } }
+  const logins = secret && { token: secret, http_credentials: tokenFileOf(options) }
+  return { brokers, access: { cluster, nats_url: brokers.url, ...logins } }
 }
 
 async function startWithLogins(options: OwnBrokersOptions): Promise<Started> {
   const nodes = { masters: masterNames(options.masters), agents: agentNames(options.agents) }
   const { brokers, url, credentials, tokens } = await startSecured({ ...options, ...nodes })
-  const login = { nats_url: url, nats_credentials: credentialsFileOf(credentials) }
-  return { brokers, credentials, tokens, access: { cluster: options.cluster, ...login } }
+  const logins = { nats_credentials: credentialsFileOf(credentials), http_credentials: tokens }
+  return { brokers, credentials, access: { cluster: options.cluster, nats_url: url, ...logins } }
 }

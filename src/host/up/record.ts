@@ -1,7 +1,7 @@
 /** Tells the programs of its owner where a cluster of `meseta up` is, and how to log in. */
 import { randomUUID } from 'node:crypto'
-import { chownSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { chownSync, readFileSync, renameSync, rmdirSync, rmSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import {
   hasEnded,
   type LocalClusterRecord,
@@ -36,15 +36,18 @@ export function publish(access: Access, { workDirectory, env, warn }: RecordOpti
   const caller = process.getuid?.() === 0 ? Number(env.SUDO_UID) : 0
   const places: Place[] = [{ directory: recordsDirectory(env), mode: 0o700 }]
   if (caller > 0) places.push({ directory: sudoRecords, mode: 0o755, owner: caller })
+  const directories = [dirname(recordsDirectory(env)), ...places.map(({ directory }) => directory)]
   for (const place of places) {
     try {
-      removals.push(add(record, place))
+      // Another cluster that ends may remove the empty directory meanwhile.
+      removals.push(attempt(() => add(record, place)) ?? add(record, place))
     } catch (error) {
       warn(`other commands cannot find this cluster by themselves: ${(error as Error).message}`)
     }
   }
   return () => {
     for (const remove of removals) attempt(remove)
+    for (const directory of directories.toReversed()) attempt(() => rmdirSync(directory))
   }
 }
 

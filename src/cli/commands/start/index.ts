@@ -2,6 +2,8 @@
 
 import { Command, CommanderError } from 'commander'
 import Type from 'typebox'
+import { splitAddresses } from '../../../adapters/nats/address.ts'
+import { localClusterAt } from '../../../adapters/nats/local-clusters.ts'
 import { exitCodes, usage } from '../../../base/command-error.ts'
 import { bundle } from '../../../bundled.ts'
 import { builtInModules, findModule, loadModule } from '../../../host/node/modules.ts'
@@ -158,10 +160,24 @@ async function nodeOf(
       warnOfCommas({ sources: { flags }, terminal }, own.settings)
     if (settings.nats_discovery)
       warnOfIgnored({ sources, terminal }, ['--nats-fallback'], 'without --no-nats-discovery')
-    return { module, options, settings, explain }
+    const logins = module.name === 'gateway' && loginsOfUp(options, settings.nats_url, sources.env)
+    return { module, options: { ...options, ...logins }, settings, explain }
   } catch (error) {
     throw explain(error)
   }
+}
+
+/** A further gateway of `meseta up` must not let in the users that its own keeps out. */
+function loginsOfUp(
+  { http_credentials, open }: Readonly<Record<string, unknown>>,
+  natsUrl: string,
+  env: Terminal['env'],
+): { readonly http_credentials: string } | undefined {
+  if (http_credentials !== '' || open === true) return undefined
+  const [file] = splitAddresses(natsUrl).flatMap(
+    (each) => localClusterAt(each, env)?.http_credentials ?? [],
+  )
+  return file === undefined ? undefined : { http_credentials: file }
 }
 
 /** Parses the arguments after a module's name: its own options, and the node's options. */

@@ -1,6 +1,5 @@
 /** `meseta up`: runs a whole cluster on this machine until Ctrl-C. */
 
-import { join } from 'node:path'
 import Type from 'typebox'
 import { preemptionFlags, preemptionOverrides } from '../../../../protocol/preemption.ts'
 import { systemPorts } from '../../../adapters/index.ts'
@@ -33,7 +32,7 @@ import {
   type WorkDirectory,
 } from '../../../host/up/work-directory.ts'
 import { resourceWarnings } from '../../../resources/index.ts'
-import { httpCredentialsFile } from '../../../security/http/token-file.ts'
+import { tokenFileOf } from '../../../security/http/token-file.ts'
 import { localConnection } from '../../../settings/local-cluster.ts'
 import * as option from '../../../settings/option.ts'
 import { resolveSettings, type Sources, section, type Values } from '../../../settings/settings.ts'
@@ -202,7 +201,7 @@ async function runIn(
   else keepOutputPrivate()
   const own = await startBrokers(options, directory.path, secret, terminal)
   giveTasksLogin(own, sources)
-  const tokens = own?.tokens ?? join(directory.path, httpCredentialsFile)
+  const tokens = own?.access.http_credentials ?? tokenFileOf({ directory: directory.path })
   const httpToken = isSet('gateway', 'http_credentials', sources) ? undefined : secret
   const open = options.open ? [['--open', 'true'] as const] : []
   const gatewayFlags = httpToken === undefined ? open : guardGateway(tokens, httpToken)
