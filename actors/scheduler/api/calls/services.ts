@@ -120,10 +120,17 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
     )
   },
 
-  READ_IMAGE(state, { read_image: { name, image } }, answer) {
+  READ_IMAGE(state, { read_image: { name, image } }, answer, caller) {
     askAgents(state.cx, (agents) => {
       if (!agents.ok) return answer.refused(agents.error)
-      readImage(state, name, image, agents.value, (read_image) => answer.done({ read_image }))
+      readImage(
+        state,
+        name,
+        image,
+        agents.value,
+        (read_image) => answer.done({ read_image }),
+        caller === undefined,
+      )
     })
   },
 
