@@ -212,7 +212,8 @@ class Operator {
       }
       if (job !== undefined) work.job[job] = task(job)
     }
-    return this.#change('APPLY_WORK', { work })
+    // Services swap their storage, and are renamed while their old tasks still stop.
+    return this.#change('APPLY_WORK', { work, leave_storage: true, share_data: true })
   }
 
   async #removeJob(owner: Owner): Promise<void> {

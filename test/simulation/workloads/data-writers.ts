@@ -31,6 +31,11 @@ export class Writers {
   readonly #written = new Map<string, string[]>()
 
   install({ disk, processes }: ReturnType<World['ports']>): void {
+    // An agent gives named storage to the user of its first writer.
+    processes.script(
+      ({ args }) => args.some((each) => each.includes('chown')),
+      () => ({ runMs: 0 }),
+    )
     processes.script(
       ({ args }) => args.at(-1) === 'write',
       (options) => ({
