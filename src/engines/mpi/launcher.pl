@@ -147,21 +147,21 @@ my $kind = $ENV{MPI_KIND} || kind();
 # To both launchers, a colon separates two programs.
 @ARGV = ($shell, '-c', join ' ', 'exec', map { "'" . s/'/'\\''/gr . "'" } @ARGV) if $program !~ /^-/ && grep { $_ eq ':' } @ARGV;
 my @labels = map { "mesetatask$_" } 0 .. $count - 1; my @command;
-# Each rank stays in the directory of its task. Both launchers would turn "." into task 0's.
+# Each rank stays in the directory of its task. Both launchers would turn "." into task 0's, which may be closed to it.
 my $here = '/proc/self/cwd';
 if ($kind eq 'mpich') {
   @command = (found('mpiexec.hydra', 'mpiexec.mpich', 'mpiexec'), '-launcher', 'manual',
     '-hosts', join(',', @labels), '-n', $ranks, '-ppn', $per,
     # Ranks get the variables of their own task: task 0's variables name its sandbox.
-    $far ? ('-localhost', $master, '-genvnone', '-wdir', $here) : ('-iface', 'lo'));
+    '-genvnone', '-wdir', $here, $far ? ('-localhost', $master) : ('-iface', 'lo'));
 } else {
   open my $list, '>', "$sandbox/hosts"; print $list "$_ slots=$per\n" for @labels; close $list;
   $ENV{OMPI_ALLOW_RUN_AS_ROOT} = $ENV{OMPI_ALLOW_RUN_AS_ROOT_CONFIRM} = 1;
   @command = (found('mpirun.openmpi', 'mpirun'), '--bind-to', 'none', '--hostfile', "$sandbox/hosts", '-np', $ranks,
     # Every daemon checks that this replacement for ssh exists on its own host.
     '--mca', 'plm', 'rsh', '--mca', 'plm_rsh_agent', 'echo MESETA_LAUNCH', '--mca', 'plm_rsh_no_tree_spawn', 1, '--leave-session-attached',
-    $far ? ('--wdir', $here, '--mca', 'orte_fork_agent', 'env -u PWD')
-      : ('--mca', 'btl', 'tcp,self', '--mca', 'btl_tcp_if_include', 'lo', '--mca', 'oob_tcp_if_include', 'lo'));
+    '--wdir', $here, '--mca', 'orte_fork_agent', 'env -u PWD',
+    $far ? () : ('--mca', 'btl', 'tcp,self', '--mca', 'btl_tcp_if_include', 'lo', '--mca', 'oob_tcp_if_include', 'lo'));
 }
 pipe my $out, my $in;
 my $main = start('tmp', $in, @command, @ARGV);
