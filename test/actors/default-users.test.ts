@@ -44,6 +44,15 @@ test('an image keeps its own user, and each part gets the default of its kind', 
   await w.stop()
 })
 
+test('a part without an image takes a user of the host from its main task', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const rest = { user: 'nobody', init: { a: { command } } }
+  const ofPart = (main: object) => stored(w, { ...main, ...rest }, ({ init }) => init.a)
+  assert.equal(await ofPart({ command }), ['nobody', undefined])
+  assert.equal(await ofPart({ image }), ['meseta-task', undefined])
+  await w.stop()
+})
+
 test("the scheduler's --user replaces both defaults, unless it is root", async () => {
   for (const [user, ofCommand, ofImage] of [
     ['nobody', ['nobody', undefined], ['nobody', undefined]],

@@ -84,7 +84,7 @@ withImages(
         storage: 10,
         health: { command: 'test -e data/main', interval: 1 },
         init: {
-          first: { command: 'touch data/first', user: 'nobody' },
+          first: { command: 'touch data/first' },
           last: { command: 'cp data/main data/last', after_main: true },
         },
         update: { healthy_after: 0 },

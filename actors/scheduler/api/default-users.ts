@@ -10,16 +10,25 @@ import { documentsOf } from './namespaces.ts'
 
 type Table = Readonly<Record<string, unknown>>
 
-/** The fields that give a user to a task of the service or job with this name. */
-type Choice = (task: Table, name: string) => Table
+/**
+ * The fields that give a user to a task of the service or job with this name.
+ * @param main for an init task or a sidecar
+ */
+type Choice = (task: Table, name: string, main?: Table) => Table
 
 /** An image has a default of its own. Only a user that the operator has chosen replaces that. */
 export function withDefaultUsers(call: WorkCall, defaultUser: string): WorkCall {
-  return withUsers(call, ({ image, image_user }) =>
+  return withUsers(call, ({ image, image_user }, _name, main) =>
     image !== undefined && image_user === undefined && defaultUser === taskUser.name
       ? { image_user: true }
-      : { user: defaultUser },
+      : { user: (image === undefined && userForParts(main)) || defaultUser },
   )
+}
+
+/** Parts work on the main task's storage. But root is never implied, and the host may lack a user of an image. */
+function userForParts({ image, user }: Table = {}): string | undefined {
+  const isPassedOn = image === undefined && typeof user === 'string' && !/^(root|0+)$/.test(user)
+  return isPassedOn ? user : undefined
 }
 
 export function withUsers(call: WorkCall, choose: Choice): WorkCall {
@@ -35,12 +44,14 @@ export function withUsers(call: WorkCall, choose: Choice): WorkCall {
 }
 
 /** The document of a run has not been parsed yet, and may be anything. */
-function withUser(task: unknown, name: string, choose: Choice): unknown {
+function withUser(task: unknown, name: string, choose: Choice, main?: Table): unknown {
   if (!isTable(task)) return task
   const parts = ['init', 'sidecar'].flatMap((kind) => {
     const named = task[kind]
-    return isTable(named) ? [[kind, mapValues(named, (part) => withUser(part, name, choose))]] : []
+    return isTable(named)
+      ? [[kind, mapValues(named, (part) => withUser(part, name, choose, task))]]
+      : []
   })
   const hasUser = (task.user ?? '') !== '' || task.image_user === true
-  return { ...task, ...Object.fromEntries(parts), ...(!hasUser && choose(task, name)) }
+  return { ...task, ...Object.fromEntries(parts), ...(!hasUser && choose(task, name, main)) }
 }

@@ -32,8 +32,10 @@ export const formerUser: FormerDefault = {
     // The note does not say which tasks got their user here. Nearly always it is root.
     const user = named.some(([, task]) => task.user === 'root') ? 'root' : named[0]?.[1].user
     const tasks = named.filter(([, task]) => task.user === user)
+    const usual =
+      (stored.user !== user && stored.image === undefined && stored.user) || taskUser.name
     const take = lineFor(tasks, ({ image }) =>
-      image === undefined ? `user = "${taskUser.name}"` : 'image_user = true',
+      image === undefined ? `user = "${usual}"` : 'image_user = true',
     )
     return {
       keep: lineFor(tasks, () => `user = "${user}"`),

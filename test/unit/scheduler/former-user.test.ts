@@ -45,6 +45,7 @@ test('the refusal has a line for each choice', () => {
   const lines = (document: object) => formerUser.lines(kept(document)!)
   assert.equal(lines({ command }), { keep: 'user = "root"', take: 'user = "meseta-task"' })
   assert.equal(lines({ image }), { keep: 'user = "root"', take: 'image_user = true' })
+  assert.is(lines({ command, user: 'db', init: { a: { command } } }).take, 'user = "db" in init.a')
   assert.match(lines({ command, storage: 10 }).take, 'meseta service chown NAME meseta-task')
   assert.equal(lines({ image, init: { a: { command } } }), {
     keep: 'user = "root" in the main task, init.a',
