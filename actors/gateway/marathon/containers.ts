@@ -22,7 +22,12 @@ export function containerOf(
   return {
     type: followsImage ? 'DOCKER' : 'MESOS',
     ...(image !== undefined && {
-      docker: { image: withoutScheme(image), parameters, forcePullImage: false, privileged: false },
+      docker: {
+        image: withoutScheme(image),
+        parameters,
+        forcePullImage: document.pull_policy === 'always',
+        privileged: false,
+      },
     }),
     volumes,
     ...(portMappings !== undefined && { portMappings }),
