@@ -141,6 +141,19 @@ for (const restarts of [false, true])
     await lab.world.stop()
   })
 
+test('a sandbox that is small without its downloads stays on a full disk', async () => {
+  const lab = await start()
+  const { disk } = lab.world.ports('a')
+  await runShort(lab, 't1')
+  const entries = [await put(lab, 't1', 'torch', new Uint8Array(300_000))]
+  await put(lab, 't1', fetchedRecord, Buffer.from(JSON.stringify(entries)))
+  disk.setCapacity(10_000_000)
+  await lab.world.run(disk.writeFile('/full', new Uint8Array(9_100_000)))
+  await pass(lab, 2 * roundMs)
+  assert.equal(await lab.world.run(disk.list(`${SANDBOXES}/t1/runs/latest`)), ['stdout'])
+  await lab.world.stop()
+})
+
 test('an executor keeps its sandbox while it lives, idle or not', async () => {
   const lab = await start()
   const executor = executorInfo('e1')

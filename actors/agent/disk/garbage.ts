@@ -47,30 +47,47 @@ export class GarbageQueue {
       if (oldest.length > 0) this.#blocks.unshift(pack(oldest))
     }
     this.#size -= taken.length
-    for (const [, , bytes = 0] of taken) this.#bytes -= bytes
+    this.#bytes -= bytesOf(taken)
     return taken
   }
 
   delete(paths: ReadonlySet<string>): void {
-    const without = (all: readonly Garbage[]) => {
-      for (const [, , bytes = 0] of all.filter(([path]) => paths.has(path))) {
-        this.#size--
-        this.#bytes -= bytes
-      }
-      return all.filter(([path]) => !paths.has(path))
+    this.#replace(paths, () => [])
+  }
+
+  /** Notes that some directories have become smaller. */
+  shrink(freed: ReadonlyMap<string, number>): void {
+    this.#replace(freed, ([path, sinceMs, bytes = 0, isJob = false]) => [
+      [path, sinceMs, Math.max(0, bytes - (freed.get(path) ?? 0)), isJob],
+    ])
+  }
+
+  #replace(paths: Pick<ReadonlySet<string>, 'has'>, by: (garbage: Garbage) => Garbage[]): void {
+    const changed = (all: readonly Garbage[]) => {
+      const next = all.flatMap((each) => (paths.has(each[0]) ? by(each) : [each]))
+      this.#size += next.length - all.length
+      this.#bytes += bytesOf(next) - bytesOf(all)
+      return next
     }
     for (const block of this.#blocks.splice(0)) {
       const all = unpack(block)
-      const rest = without(all)
-      if (rest.length > 0) this.#blocks.push(rest.length === all.length ? block : pack(rest))
+      if (!all.some(([path]) => paths.has(path))) this.#blocks.push(block)
+      else {
+        const next = changed(all)
+        if (next.length > 0) this.#blocks.push(pack(next))
+      }
     }
-    this.#newest.push(...without(this.#newest.splice(0)))
+    this.#newest.push(...changed(this.#newest.splice(0)))
   }
 
   *[Symbol.iterator](): Iterator<Garbage> {
     for (const block of this.#blocks) yield* unpack(block)
     yield* this.#newest
   }
+}
+
+function bytesOf(all: readonly Garbage[]): number {
+  return all.reduce((sum, [, , bytes = 0]) => sum + bytes, 0)
 }
 
 function pack(block: readonly Garbage[]): Uint8Array {

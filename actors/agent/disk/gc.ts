@@ -146,7 +146,7 @@ function prune(state: AgentState, cx: Context, rest: () => void, most = 0): void
       state.sandboxAgeMaxMs = maxAgeMs(options, usage)
       const due = dueOf(state, space, cx.monotonic())
       if (due.length === 0) return rest()
-      if (most === 0) return cx.job(() => removeAllDownloads(disk, due), next)
+      if (most === 0) return removeAllDownloads(state, due, cx, next)
       // Otherwise a round would not end while tasks keep ending on a full disk.
       remove(state, due.slice(0, most), { usage }, cx, due.length > most ? next : rest)
     },
@@ -203,9 +203,26 @@ async function spaceWithoutImages({ options, support }: AgentState, disk: Disk, 
   }
 }
 
-async function removeAllDownloads(disk: Disk, due: readonly Due[]): Promise<void> {
-  // What stays goes with its sandbox.
-  for (const { path } of due) await removeDownloads(disk, path).catch(() => {})
+function removeAllDownloads(
+  state: AgentState,
+  due: readonly Due[],
+  cx: Context,
+  then: () => void,
+): void {
+  const freed = new Map<string, number>()
+  cx.job(
+    async () => {
+      for (const { path } of due) {
+        // What stays goes with its sandbox.
+        const bytes = await removeDownloads(cx.ports.disk, path).catch(() => 0)
+        if (bytes > 0) freed.set(path, bytes)
+      }
+    },
+    () => {
+      if (freed.size > 0) for (const queue of queuesOf(state)) queue.shrink(freed)
+      then()
+    },
+  )
 }
 
 /**
