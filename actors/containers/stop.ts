@@ -68,10 +68,17 @@ export async function stopInImage(
   const pid = Number(await readText(firstPidPath(run), ports))
   if (!(pid > 1)) return 'starting'
   const { signal, isShell } = JSON.parse(text) as StopRequest
-  if (await stopShell(pid, signal, ports).catch(() => false)) return 'sent'
+  if (await stopShell(await commandOf(pid, ports), signal, ports).catch(() => false)) return 'sent'
   // A program with a handler ends its children in its own way. A wrapper without one never would.
   const isHandled = await hasHandler(pid, signal, ports)
   return ports.processes.kill(pid, signal, isShell || !isHandled) ? 'sent' : 'unknown'
+}
+
+/** The init of `init_process` ends with its first child, which leads a process group. */
+async function commandOf(pid: number, ports: Ports): Promise<number> {
+  const read = (name: string) => readText(`/proc/${pid}/${name}`, ports).catch(() => '')
+  if (!/^\/(dev\/|\.meseta-)init\0/.test(await read('cmdline'))) return pid
+  return Number.parseInt(await read(`task/${pid}/children`), 10) || pid
 }
 
 /** Docker signals only process 1. Resolves when a shell in that place has no children left. */

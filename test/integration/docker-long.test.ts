@@ -52,6 +52,15 @@ const output = ({ sandbox }: LabTask, name = 'stdout') => {
 }
 const containers = () => daemon.call('ps', '--all', '--quiet')
 
+withDocker('the program behind a shell gets the stop signal, and time to save', slow, async () => {
+  const server = 'trap "sleep 0.3; echo saved; exit" TERM; echo ready; while :; do sleep 0.05; done'
+  const task = await (await start()).run('t', `sh -c '${server}'; echo went on`, inDocker())
+  await until(() => output(task) === 'ready\n', { what: 'the server' })
+  task.kill(600_000)
+  await task.ended()
+  assert.is(output(task), 'ready\nsaved\n')
+})
+
 withDocker(
   'a task runs in docker beside others, with its sandbox, volumes and variables',
   slow,

@@ -22,10 +22,11 @@ while :; do sleep 0.05; done`
 const env = { PATH: '/usr/bin:/bin', SERVER: server }
 const environment = { variables: [{ name: 'SERVER', value: server }] }
 
+const nested = `sh -c 'sh -c "$SERVER"; true'; true`
 const forms = [
   'sh -c "$SERVER"; echo went on',
   'sh -c "$SERVER" & wait',
-  `sh -c 'sh -c "$SERVER"; true'; true`,
+  nested,
   'timeout 600 sh -c "$SERVER"; true',
   'setsid -f sh -c "$SERVER"; sleep 600',
 ]
@@ -112,6 +113,8 @@ test.skipIf(imagesProblem())('in an image, the shell waits for the program', slo
   const name = dockerArchive({ Env: ['PATH=/bin'] }, layer)
   const container = { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name } } } }
   for (const script of forms) await assertSaves(await started(script, { container }))
+  const withInit = { ...container, linux_info: { init_process: true } }
+  await assertSaves(await started(nested, { container: withInit }))
 })
 
 test.run()
