@@ -55,6 +55,7 @@ import {
   withStopSignal,
 } from './stop.ts'
 import { fillStorage } from './storage.ts'
+import { copyIntoStorage } from './storage-files.ts'
 import { requireUser } from './user.ts'
 
 export interface Container {
@@ -150,6 +151,7 @@ export function launch(
         prepareIsolators(plan.value, { ...context, requestFile: files?.request }),
       )
       await checkMounts(prepared, context)
+      await copyIntoStorage(context, prepared)
       await fillStorage(context, prepared)
       return prepared
     },
