@@ -1,8 +1,10 @@
 /** The document of a job (spec.ts). */
+import { ok } from '../../protocol/result.ts'
 import { sentFileOf } from '../../protocol/work/files.ts'
 import { jobBackup } from './backup.ts'
 import {
   duration,
+  type Field,
   flag,
   integer,
   list,
@@ -34,9 +36,18 @@ const after = list({
 /** Maximum numbers of tasks in a run. */
 export const COUNT_MAX = 100_000
 const GANG_COUNT_MAX = 10_000
-/** A year, in seconds. With this value, a run is also missed when the next one is due. */
-export const START_WITHIN_DEFAULT = 365 * 86_400
+/** In seconds. A document with this value has chosen none, so its run also waits until the next one is due. */
+export const START_WITHIN_DEFAULT = 3600
 export const KEEP_DEFAULT = 10
+
+/** Stored documents have the default as a number. An hour that somebody has written must differ from it. */
+const startWithin: Field<number> = {
+  read(value) {
+    const read = duration().read(value)
+    const isChosenHour = read.ok && read.value === START_WITHIN_DEFAULT && typeof value !== 'number'
+    return isChosenHour ? ok(START_WITHIN_DEFAULT - 1) : read
+  },
+}
 
 const each = withRule(text('the address of a list that was sent with --each'), (value) =>
   sentFileOf(value) === undefined
@@ -67,7 +78,7 @@ export const job = withRule(
       concurrency: optional(integer(1, 1000)),
       overlap: withDefault(oneOf('wait', 'skip', 'replace', 'allow'), 'wait'),
       /** A run that has not started this long after its due time is missed. */
-      start_within: withDefault(duration(), START_WITHIN_DEFAULT),
+      start_within: withDefault(startWithin, START_WITHIN_DEFAULT),
       /** Of a whole run. */
       time_limit: optional(duration()),
       ...timeLimitFields,
