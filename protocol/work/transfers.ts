@@ -65,7 +65,7 @@ export const StartTransfer = answered(
       to: Type.Optional(Type.String()),
       /** For a restore: the bytes that will come, by directory of the volume, or by `@NAME` for named storage. */
       volumes: Type.Optional(mapOf(Uint64)),
-      /** For a save: only these volumes, named in the same way. */
+      /** For a save: only these volumes, named in the same way, and only if they have data. */
       only: Type.Optional(Type.Array(Type.String(), { maxItems: 1000 })),
       /** For a restore: the id from START_RESTORE. The files then wait for its step `switch`. */
       restore: Type.Optional(Type.String()),

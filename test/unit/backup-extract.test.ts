@@ -98,7 +98,11 @@ test('a state becomes a file that "store restore" reads', async () => {
 })
 
 test('a refusal says why the backup has no such data', () => {
-  const part = (service: string, index: number) => ({ kind: 'data', content: { service, index } })
+  const part = (service: string, index: number) => ({
+    name: `data:${service}:${index}`,
+    kind: 'data',
+    content: { service, index },
+  })
   const variables = [{ name: 'service/web' }]
   const backup = {
     parts: [
@@ -184,8 +188,8 @@ test('an extracted document brings its files, also in a role and at their limit'
   const [source, elsewhere] = [temporaryDirectory('source'), temporaryDirectory('elsewhere')]
   fs.writeFileSync(join(source, 'large'), randomBytes(7 * 2 ** 20))
   fs.writeFileSync(join(source, 'small'), 'text')
-  const web = { command: 'true', count: 0, files: { large: './large' } }
-  const sidecar = { logs: { command: 'true', files: { small: './small' } } }
+  const web = { command: 'true', user: 'web', count: 0, files: { large: './large' } }
+  const sidecar = { logs: { command: 'true', user: 'web', files: { small: './small' } } }
   const work = JSON.stringify({ service: { 'shop/web': { ...web, sidecar } } })
   fs.writeFileSync(join(source, 'work.json'), work)
   const sent = await packFiles(readWork([join(source, 'work.json')]))

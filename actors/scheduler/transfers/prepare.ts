@@ -9,7 +9,7 @@ import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
 import { hasLiveMounts } from '../../../src/workloads/import/compose/site.ts'
 import type { Member } from '../data/colocation.ts'
 import { splitText } from '../data/explain.ts'
-import { declaredSizes } from '../data/holders.ts'
+import { bindingOf, declaredSizes } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
 import { holderText, isSameHolder, onlyHostOf, titleOf } from '../data/subjects.ts'
 import {
@@ -54,10 +54,12 @@ export function* prepare(state: DataState, transfer: Transfer, order: Order): St
   const { kind } = record
   const isWanted = (part: Part, folder: string) =>
     order.only?.includes(folderIn(record, part, folder)) ?? true
-  const parts = partsWithStorage(state, record).filter((part) =>
-    Object.keys(declaredSizes(state, part)).some((folder) => isWanted(part, folder)),
-  )
-  if (parts.length === 0) throw new TransferFailure('its group has no data yet', 'NOT_FOUND')
+  const hasWanted = (part: Part) =>
+    bindingOf(state, part)?.used === true &&
+    Object.keys(declaredSizes(state, part)).some((folder) => isWanted(part, folder))
+  const parts = partsWithStorage(state, record).filter((part) => !order.only || hasWanted(part))
+  if (parts.length === 0)
+    throw new TransferFailure(`${order.only ? 'it' : 'its group'} has no data yet`, 'NOT_FOUND')
   const agents = yield* agentsNow(state)
   for (const part of parts) {
     const source = yield* findSource(state, record, part, agents)

@@ -107,13 +107,19 @@ export async function saveData(
       missing.push({
         name,
         ...cause,
-        failed: !(error instanceof TooLarge && unit.ifTooLarge === 'leave out'),
+        failed: !isExpected(unit, error),
       })
       for (const line of [rest, ...advice.split(/[\r\n]/)].filter(Boolean)) note(`${name}: ${line}`)
     }
     spentMsByTeam.set(team, spentMs + performance.now() - startMs)
   }
   return { parts, missing }
+}
+
+function isExpected({ live, ifTooLarge }: Unit, error: unknown): boolean {
+  if (error instanceof TooLarge) return ifTooLarge === 'leave out'
+  // No task has started on its volumes yet, or it has just been removed.
+  return live !== undefined && codeOf(error) === 'NOT_FOUND'
 }
 
 /** The cause of a failure, if the host with the data does not answer. Whatever has failed is then a symptom. */

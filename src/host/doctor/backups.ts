@@ -8,7 +8,3 @@ export function checkCoverage(documents: Documents): Finding[] {
   const what = `backups do not cover the data of ${uncovered.join(', ')}`
   return [{ check: 'backups', level: 'warn', what, next: coverageAdvice }]
 }
-
-export async function checkBackups(_client: unknown, documents: Documents): Promise<Finding[]> {
-  return checkCoverage(documents)
-}

@@ -64,7 +64,7 @@ export async function restoreData(all: readonly Step[], restore: DataRestore): P
   const decided: DueStep[] = []
   for (const step of all)
     await attempt([step], async () => void decided.push(...(await decide(step, survey, restore))))
-  const due = decided.filter(
+  const due = withoutRepeats(decided, restore).filter(
     ({ name, saved, lost }) => !restore.unchosen?.holdsBack(name, saved, lost),
   )
   for (const step of due)
@@ -133,6 +133,17 @@ export async function undoRestore(
     working: [],
     discards: false,
     request: { source: 'replaced', ...which },
+  })
+}
+
+/** Services may share one live copy. A second restore would undo what the first has written since. */
+function withoutRepeats(steps: readonly DueStep[], { out }: DataRestore): DueStep[] {
+  return steps.filter((step) => {
+    const { live, section } = step.saved
+    const first = live && steps.find(({ saved }) => saved.section.start === section.start)
+    if (first === undefined || first === step) return true
+    out(`left out ${step.name}: it is the same storage as ${first.name}\n`)
+    return false
   })
 }
 
