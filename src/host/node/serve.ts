@@ -199,7 +199,7 @@ async function runNode(
     )
   const checks: Check[] = []
   const daemon: DaemonContext = {
-    ownTags: readUserToken(tokenIn(login))?.tags ?? [],
+    ownTags: readUserToken(tokenIn(login))?.tags.map(String) ?? [],
     addCheck: (check) => checks.push(check),
     ...(hotRestart && { startRestartable: (server) => hotRestart.start(server) }),
   }
