@@ -155,7 +155,10 @@ class Operator {
       case 'crash agent':
         return this.#restart(data === 'v' ? 'a2' : 'a1')
       case 'back up':
-        this.#backup = await this.#cluster.save()
+        // A scheduler that has just restarted may still be reading its log.
+        this.#backup = await this.#cluster
+          .save()
+          .catch(() => this.#change('GET_SERVICES', {}).then(this.#cluster.save))
         this.#backedUp = new Map(
           [...this.#owners.values()].map((each) => [each.name, each.workload]),
         )
