@@ -51,7 +51,7 @@ function expected(
   login: string,
   { row, effect, rules }: Tried,
 ): readonly Outcome[] {
-  const { inTeam, withoutTeam = [] } = cluster.members ?? {}
+  const { inTeam, withoutTeam = [table.loginOfRole.member] } = cluster.members ?? {}
   const isChange = effect === 'changes' || effect === 'kills'
   const role = cluster.logins.find(({ name }) => name === login)?.role
   // Where there are teams, executors log in.
