@@ -216,6 +216,17 @@ test('mail to a finished entity yields, while older mail to a live one stays', a
   await e.w.stop()
 })
 
+test('mail to a finished entity also yields when a message could create it anew', async () => {
+  const e = await bank({ autoCreate: true, keepFinishedMs: 60_000 }, { variablesMax: 100 })
+  await e.send('a', 'CLOSE')
+  await e.pay('a', numbers(60))
+  await e.w.advance(120_000)
+  await e.w.run(Promise.all(numbers(60).map((id) => e.get(`${id}`).create())))
+  await e.w.advance(10_000)
+  assert.equal(await e.notices(), [['account', 'discarded', 60 - (await e.givenUp()).length]])
+  await e.w.stop()
+})
+
 test('mail to a live entity is kept, although it was given up before its type kept any', async () => {
   const e = await lockedAccount({ keepGivenUp: false })
   await e.pay('a', numbers(40))

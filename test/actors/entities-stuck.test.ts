@@ -21,11 +21,11 @@ const stateOf = (e, id) => e.outcome(e.get(id).state())
 const numbers = (length: number) => Array.from({ length }, (_, n) => n)
 
 /** Takes notes only after OPEN. */
-function gate(meta = {}) {
+function gate(meta = {}, options = {}) {
   const actions = assign({ notes: ({ context, event }) => [...context.notes, event.body] })
   const states = { shut: { meta, on: { OPEN: 'open' } }, open: { on: { NOTE: { actions } } } }
   const machine = createMachine({ context: { notes: [] }, initial: 'shut', states })
-  return entity({ label: 'gate', messages: [Run, Note, Open], machine, handlers })
+  return entity({ label: 'gate', messages: [Run, Note, Open], machine, handlers, ...options })
 }
 
 const sendNotes = (e, notes) =>
@@ -50,8 +50,8 @@ test('a message that is not accepted is given up, and can be discarded or retrie
   await e.w.stop()
 })
 
-test('in a full state, the list of given-up messages keeps the latest ones', async () => {
-  const e = await entityWorld([gate()], { variablesMax: 30 })
+test('in a full state, a type with keepGivenUp: false keeps its latest given-up messages', async () => {
+  const e = await entityWorld([gate({}, { keepGivenUp: false })], { variablesMax: 30 })
   await sendNotes(e, numbers(10))
   for (const id of numbers(28)) await e.ask(`${id}`, Open)
   await e.w.advance(3_000)

@@ -13,8 +13,8 @@
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import type { Hosted, Turn, TurnEnvironment } from '../define/turn.ts'
 import { type Change, EXCESS } from '../store/change.ts'
+import { type GivenUpName, isLive } from '../store/given-up.ts'
 import type { EntityRecord } from '../store/record.ts'
-import { isLive } from '../store/state-index.ts'
 import { isReminder, type MessageOutcome, missingFrom, release } from '../store/stored-messages.ts'
 
 /** What this file needs of the receiving entity in memory. */
@@ -68,7 +68,6 @@ export function giveUp(
   change: Change,
   isRemoved = false,
 ): MessageOutcome {
-  const { type, record } = receiver
   const { cx, gaveUp, failures } = receiver.env
   change.isWrite = true
   change.allow(EXCESS.background)
@@ -76,11 +75,15 @@ export function giveUp(
     failures.write(receiver.name, `gave up a message: ${reason}`, {}, 'warn'),
   )
   const [stamp, unique] = [receiver.nextStamp(), cx.newId().slice(-12)]
-  const isKept =
-    type.keepGivenUp === 'to live entities'
-      ? !isRemoved && isLive(record, type)
-      : type.keepGivenUp === 'all'
-  return { is: 'given up', reason, stamp, unique, isKept }
+  return { is: 'given up', reason, stamp, unique, mark: markOf(receiver, isRemoved) }
+}
+
+function markOf({ type, record }: Receiver, isRemoved: boolean): GivenUpName['mark'] {
+  if (type.keepGivenUp === 'all') return 'kept'
+  if (isRemoved) return 'late'
+  if (isLive(record, type)) return type.keepGivenUp === 'none' ? undefined : 'kept'
+  // An entity that does not exist may yet be created.
+  return record.snapshot === undefined ? undefined : 'late'
 }
 
 /** Returns the outcome for a message that is deleted on request, and not for lack of room. */

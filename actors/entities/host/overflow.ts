@@ -28,13 +28,13 @@ import {
   GIVEN_UP_PREFIX,
   givenUpFolder,
   isKept,
+  isLive,
   parseGivenUp,
   tallyName,
   totalsOf,
 } from '../store/given-up.ts'
 import { accessTo, labelsIn, namesIn, type StateAccess } from '../store/listing.ts'
 import { decodeRecord, ENTITY_PREFIX, emptyRecord, nameOf } from '../store/record.ts'
-import { isLive } from '../store/state-index.ts'
 import { type MessageOutcome, messagesAt, release } from '../store/stored-messages.ts'
 
 /** From this share of the room on, `meseta status` reports a problem if messages are kept. */
@@ -181,7 +181,7 @@ export class Overflow {
       if (!types.has(label) && placement.hostsOf(label).length > 0) continue
       const keepsNone = this.#keepsNone(label)
       const yields = (name: string) =>
-        keepsNone || !(isKept(name, types) || parseGivenUp(name).isKept)
+        keepsNone || !(isKept(name, types) || parseGivenUp(name).mark === 'kept')
       const countMax = STEP_LENGTH + this.#reservedMax
       const names = await namesIn(this.#state, givenUpFolder(label), yields, countMax)
       for (const name of beyondReserve(names, this.#reservedMax))
@@ -200,11 +200,12 @@ export class Overflow {
   }
 
   /**
-   * Returns the messages that must be kept although they lack the mark: their receiver has been
+   * Returns the messages that must be kept although they have no mark: their receiver has been
    * created since, or their type kept nothing when they were given up.
    */
   async #toLiveEntities(names: readonly string[]): Promise<string[]> {
-    const receivers = Map.groupBy(names, (name) => ENTITY_PREFIX + nameOf(parseGivenUp(name).to))
+    const unmarked = names.filter((name) => parseGivenUp(name).mark === undefined)
+    const receivers = Map.groupBy(unmarked, (name) => ENTITY_PREFIX + nameOf(parseGivenUp(name).to))
     const records = [...receivers.keys()]
     const found: string[] = []
     for (let done = 0; done < records.length;) {
@@ -229,7 +230,7 @@ export class Overflow {
         const outcome: MessageOutcome =
           reason === undefined
             ? { is: 'discarded', cause: 'room', unique: cx.newId() }
-            : { is: 'given up', reason, stamp, unique, isKept: true }
+            : { is: 'given up', reason, stamp, unique, mark: 'kept' }
         release(message, outcome, change)
       }
       const { conflicts } = await this.#state.ask(CommitVariables, change.request)

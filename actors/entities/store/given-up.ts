@@ -6,7 +6,7 @@
  * *discarded* if it is deleted for good, and then only a count remains, which is called a *tally*.
  * stored-messages.ts stores both in the commit that takes the message from its former place.
  *
- *     @given-up/LABEL/STAMP-UNIQUE[-kept]/BYTES/ID   a given-up message to the entity LABEL/ID
+ *     @given-up/LABEL/STAMP-UNIQUE[-MARK]/BYTES/ID   a given-up message to the entity LABEL/ID
  *     @discarded/LABEL/CAUSE/COUNT/UNIQUE            empty; COUNT messages were discarded
  *
  * The names hold all that a node needs to count the messages, add up their sizes and find the
@@ -16,7 +16,9 @@ import { pack, unpack } from '../../../protocol/codec.ts'
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Hosted } from '../define/turn.ts'
-import { sortable } from './record.ts'
+import type { StoredSnapshot } from '../xstate/stored.ts'
+import { decodeData } from './data.ts'
+import { type EntityRecord, sortable } from './record.ts'
 
 export const GIVEN_UP_PREFIX = '@given-up/'
 export const DISCARDED_PREFIX = '@discarded/'
@@ -43,10 +45,11 @@ export interface GivenUpName {
   /** The size of the variable's value. */
   readonly bytes: number
   /**
-   * The message is not to be discarded for room, because its receiver was alive, or because of the
-   * option `keepGivenUp`. A later value of that option overrides this mark (`isKept`).
+   * `kept`: it is not to be discarded for room, because its receiver was alive, or because of the
+   * option `keepGivenUp`. `late`: its receiver had finished or was being removed. Without a mark, the
+   * receiver decides when room is short. A later value of the option overrides the mark.
    */
-  readonly isKept: boolean
+  readonly mark: 'kept' | 'late' | undefined
 }
 
 /**
@@ -73,8 +76,8 @@ export function givenUpFolder(label: string): string {
   return `${GIVEN_UP_PREFIX}${label}/`
 }
 
-export function givenUpName({ to, stamp, unique, bytes, isKept }: GivenUpName): string {
-  const key = `${sortable(stamp)}-${unique}${isKept ? '-kept' : ''}`
+export function givenUpName({ to, stamp, unique, bytes, mark }: GivenUpName): string {
+  const key = `${sortable(stamp)}-${unique}${mark ? `-${mark}` : ''}`
   return `${givenUpFolder(to.entity)}${key}/${bytes}/${to.id}`
 }
 
@@ -85,14 +88,31 @@ export function parseGivenUp(name: string): GivenUpName {
   const [, entity = '', key = '', bytes, ...id] = name.split('/')
   const [stamp, unique = '', mark] = key.split('-')
   const to = { entity, id: id.join('/') }
-  return { to, stamp: Number(stamp), unique, bytes: Number(bytes), isKept: mark === 'kept' }
+  return {
+    to,
+    stamp: Number(stamp),
+    unique,
+    bytes: Number(bytes),
+    mark: mark as GivenUpName['mark'],
+  }
+}
+
+/**
+ * Whether the entity of a record can still take messages. One that its first message creates always
+ * can, although nothing is stored of it while it refuses them all.
+ * @param type undefined if no node hosts it
+ */
+export function isLive(record: EntityRecord, type: Hosted | undefined): boolean {
+  if (record.snapshot === undefined) return type?.isAutoCreated === true
+  if (type?.machine === undefined) return record.finished_ms === undefined
+  return (decodeData(record.snapshot) as StoredSnapshot).status !== 'done'
 }
 
 /** Whether the given-up message of this name stays in a full state. */
 export function isKept(name: string, types: ReadonlyMap<string, Hosted>): boolean {
   const parsed = parseGivenUp(name)
   const keeping = types.get(parsed.to.entity)?.keepGivenUp
-  return keeping === 'all' || (keeping !== 'none' && parsed.isKept)
+  return keeping === 'all' || (keeping !== 'none' && parsed.mark === 'kept')
 }
 
 /**

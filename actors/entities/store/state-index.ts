@@ -15,7 +15,6 @@
  * entities that long afterwards.
  */
 import { createHash } from 'node:crypto'
-import type { Hosted } from '../define/turn.ts'
 import type { Instance } from '../host/instance.ts'
 import type { StoredSnapshot } from '../xstate/stored.ts'
 import type { Change } from './change.ts'
@@ -39,17 +38,6 @@ export function positionOf({ type }: Instance, { snapshot }: EntityRecord): Posi
   if (snapshot === undefined || type.machine === undefined) return NOWHERE
   const { value, status } = decodeData(snapshot) as StoredSnapshot
   return { active: pathsIn(value), isDone: status === 'done' }
-}
-
-/**
- * Whether the entity of a record can still take messages. One that its first message creates always
- * can, although nothing is stored of it while it refuses them all.
- * @param type undefined if no node hosts it
- */
-export function isLive(record: EntityRecord, type: Hosted | undefined): boolean {
-  if (record.snapshot === undefined) return type?.isAutoCreated === true
-  if (type?.machine === undefined) return record.finished_ms === undefined
-  return (decodeData(record.snapshot) as StoredSnapshot).status !== 'done'
 }
 
 /**

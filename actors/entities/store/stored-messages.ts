@@ -25,6 +25,7 @@ import {
   decodeGivenUp,
   encodeGivenUp,
   GIVEN_UP_PREFIX,
+  type GivenUpName,
   givenUpName,
   parseGivenUp,
   type Tally,
@@ -61,7 +62,7 @@ export type MessageOutcome =
       readonly reason: string
       readonly stamp: number
       readonly unique: string
-      readonly isKept: boolean
+      readonly mark: GivenUpName['mark']
     }
   /** The message returns from the list of given-up messages to the receiver's mailbox. */
   | { readonly is: 'retried' }
