@@ -4,8 +4,8 @@ import { copySentFiles } from './sent-files.ts'
 
 try {
   const job = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8'))
-  console.log(copySentFiles(job).slice(0, 10).join(', '))
+  process.stdout.write(`${copySentFiles(job).slice(0, 10).join(', ')}\n`)
 } catch (error) {
-  console.log((error as Error).message)
+  process.stdout.write(`${(error as Error).message}\n`)
   process.exitCode = 1
 }

@@ -95,7 +95,9 @@ function recordIn(tree: Tree): Map<string, string> {
     Array.isArray(entry) &&
     entry.length === 2 &&
     entry.every((each) => typeof each === 'string') &&
-    String(entry[0]).split('/').every((name: string) => /^(?!\.\.?$)[^\0]+$/.test(name))
+    String(entry[0])
+      .split('/')
+      .every((name: string) => /^(?!\.\.?$)[^\0]+$/.test(name))
   try {
     const entries: unknown[] = JSON.parse(String(tree.read(RECORD)))
     return new Map(entries.filter(isValid))
