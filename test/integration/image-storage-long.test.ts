@@ -1,4 +1,4 @@
-/** PostgreSQL in an image with a working directory of its own, as docs/run/databases.md runs it. */
+/** Storage in images: PostgreSQL as docs/run/databases.md runs it, and a folder of a Compose project. */
 import { execFile } from 'node:child_process'
 import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -87,5 +87,56 @@ withServer('it keeps its rows through a restart', { timeoutMs: 400_000 }, async 
     await scheduler.ended
   }
 })
+
+test.skipIf(imagesProblem())(
+  'a folder of Compose keeps its writes, and gets later files',
+  { timeoutMs: 200_000 },
+  async () => {
+    const scheduler = begin('start', 'scheduler', '--work-dir', join(directory, 'scheduler'))
+    const project = temporaryDirectory('notes')
+    const write = (path: string, text: string) => writeFileSync(join(project, path), text)
+    const image = dockerArchive({ Env: ['PATH=/bin'], Volumes: { '/data': {} } })
+    const script =
+      'read day </data/day; echo $$day >>/data/rows; echo b >/app.conf; exec sleep 1000'
+    const db = {
+      image,
+      user: '1234:1234',
+      network_mode: 'none',
+      command: ['sh', '-c', script],
+      stop_grace_period: '0s',
+      volumes: ['./data:/data', './app.conf:/app.conf'],
+    }
+    mkdirSync(join(project, 'data'))
+    write('data/rows', 'sunday\n')
+    write('app.conf', 'a\n')
+    write(
+      'compose.yaml',
+      JSON.stringify({ name: 'notes', services: { db }, 'x-meseta': { folders: 'copy' } }),
+    )
+    write('bare.json', JSON.stringify({ service: { bare: { image, command: 'true' } } }))
+    const rows = async () =>
+      (await begin('service', 'exec', 'notes/db', '--', 'cat', '/data/rows', '/app.conf').ended)
+        .stdout
+    try {
+      await scheduler.says(/became the leading scheduler/)
+      for (const day of ['monday', 'tuesday']) {
+        write('data/day', `${day}\n`)
+        await meseta('apply', '-f', join(project, 'compose.yaml'))
+        await until(async () => (await rows()).includes(day), {
+          what: day,
+          timeoutMs: 60_000,
+          intervalMs: 500,
+        })
+      }
+      assert.is(await rows(), 'sunday\nmonday\ntuesday\na\n')
+      const { stderr } = await begin('apply', '-f', join(project, 'bare.json')).ended
+      assert.match(stderr, /bare has no storage, but its image .* keeps data in \/data/)
+      await meseta('remove', '-f', join(project, 'compose.yaml'))
+    } finally {
+      scheduler.child.kill('SIGTERM')
+      await scheduler.ended
+    }
+  },
+)
 
 test.run()
