@@ -21,7 +21,6 @@ const LOOK_MS = 500
 export interface LocalAgents {
   readonly localHosts: readonly string[]
   readonly hasOtherHosts: boolean
-  readonly workDirs: readonly string[]
   /** Why some may be missing. */
   readonly doubt?: CommandError | undefined
 }
@@ -48,7 +47,7 @@ export async function findLocalAgents(
     const found = await look(client, project).catch((error): LocalAgents => {
       ignoreRefusal(error)
       const doubt = codeOf(error) === 'DENIED' ? undefined : error
-      return { localHosts: [], hasOtherHosts: false, workDirs: [], doubt }
+      return { localHosts: [], hasOtherHosts: false, doubt }
     })
     if (found.doubt === undefined || binds.length === 0) return found
     if (clock.now() < endMs) continue
@@ -88,7 +87,6 @@ async function look(client: ClusterClient, project: Project): Promise<LocalAgent
   return {
     localHosts,
     hasOtherHosts: local.length < agents.length,
-    workDirs: answers.flatMap((each) => each?.work_dir ?? []),
     doubt:
       silent &&
       new CommandError(

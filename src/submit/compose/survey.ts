@@ -11,7 +11,6 @@ import {
 } from '../../../protocol/work/names.ts'
 import { CommandError } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
-import { isTemporaryAgent } from '../../cluster/temporary.ts'
 import { teamOfRole } from '../../security/acl/index.ts'
 import type { Target } from '../../workloads/import/compose/application/index.ts'
 import type { LiveWrite } from '../../workloads/import/compose/application/writers.ts'
@@ -55,7 +54,7 @@ export async function targetOf(client: ClusterClient, project: Project): Promise
   const { role, service, storage: named } = contents
   const own = namesIn(project)
   const full = (name: string) => qualifyName(name, role)
-  const { localHosts, hasOtherHosts, workDirs } = await findLocalAgents(client, project, contents)
+  const { localHosts, hasOtherHosts } = await findLocalAgents(client, project, contents)
   const [homes, team] = await Promise.all([
     Promise.all(own.work.map(async (name) => [name, await homesOf(client, full(name))] as const)),
     teamOf(client, role),
@@ -91,7 +90,6 @@ export async function targetOf(client: ClusterClient, project: Project): Promise
     hosts: [...new Set(places.map(({ hostname }) => hostname))],
     localHosts,
     hasOtherHosts,
-    isTemporary: workDirs.some((path) => isTemporaryAgent(path)),
     dryRun: async (documents) =>
       dryRun(client, await packFiles(documents)).then(ok, (error) => {
         if (error instanceof CommandError) return err(error)

@@ -7,7 +7,6 @@ import { type CommandError, usage } from '../../../../base/command-error.ts'
 import type { AnsweredChange } from '../../../changes.ts'
 import { withSourcesFrom } from '../../../sources.ts'
 import { type WorkloadDocuments, work as workFile } from '../../../spec.ts'
-import { usesStorage } from '../../../storage.ts'
 import { convertChecked, withUsageErrors } from '../checking.ts'
 import { shownPath } from '../disk.ts'
 import { type Conversion, type Converted, namesIn, type Project } from '../index.ts'
@@ -42,8 +41,6 @@ export interface Target extends ClusterFacts {
   /** The project's role. */
   readonly role: string
   readonly team: Team | undefined
-  /** `meseta up` deletes the data of its agents when it ends. */
-  readonly isTemporary: boolean
   readonly dryRun: (documents: WorkloadDocuments) => Promise<Plan>
   readonly findWrites: FindWrites
 }
@@ -131,11 +128,6 @@ async function attempt(
       target.findWrites,
     )
   if (!plan.ok) throw withFileLines(plan.error, work, role, project)
-  const all = [...Object.values(documents.service), ...Object.values(documents.job)]
-  if (target.isTemporary && all.some(usesStorage))
-    notes.note(
-      'warning: this "meseta up" deletes the data in the volumes when it stops. To keep it, start it with --work-dir DIR',
-    )
   const changes = plan.value.filter(({ kind, name }) => isWanted(kind, shortName(name)))
   return ok({ documents, changes, orphans, livePaths, ...byFullName(conversion, role) })
 }
