@@ -270,7 +270,10 @@ function exampleExecutor() {
 }
 
 test('an agent told to end its tasks leaves when their kills are acknowledged', async () => {
-  const { master, node, start, stop, run } = await world({ kill_tasks_on_stop: true })
+  const { master, node, start, stop, run } = await world({
+    kill_tasks_on_stop: true,
+    stop_grace_max_ms: 2000,
+  })
   await start()
   run('polite', 'sleep 1000')
   run('deaf', 'trap "" TERM; while :; do sleep 0.05; done')
