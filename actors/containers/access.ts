@@ -125,7 +125,11 @@ export async function withAccess<Options extends Partial<SpawnOptions>>(
   const opened = await withOwnFiles(options, run, config, support, ports)
   const canMount = support?.workDir !== undefined && support.missing.mounts === undefined
   if (config.builtInUser === undefined || !canMount) return opened
-  const ways = await waysTo([support.workDir, ...installedFolders()], ports.disk)
+  // The work directory itself may be closed.
+  const own = ['', '/bin', '/containers', '/slaves', '/volumes'].map(
+    (each) => support.workDir + each,
+  )
+  const ways = await waysTo([...own, ...installedFolders()], ports.disk)
   return ways.length === 0
     ? opened
     : { ...opened, reachable: [...ways, ...(opened.reachable ?? [])] }
@@ -145,7 +149,7 @@ async function withOwnFiles<Options extends Partial<SpawnOptions>>(
   if (entries.length === 0) return options
   // Sessions join its mounts, and keep their streams there.
   if (new Set(entries).size > 1 && (options.mounts ?? options.namespaces) !== undefined)
-    await disk.makeDirectory(setupPath(run))
+    await disk.makeDirectory(setupPath(run), 0o755)
   const volumes = volumesBelowRoles(workDir, linked)
   const { gid, mounts = [], record } = options
   const isOwnExecutor = run.sandbox === run.control && posix.dirname(run.sandbox) === entries[0]

@@ -21,7 +21,7 @@ export async function makeInSandbox(folders: SandboxFolders, path: string): Prom
   const found = await statInSandbox(folders, path)
   if (found?.kind === 'directory' || links.includes(path)) return
   if (found !== undefined) throw new DiskError('NOT_A_DIRECTORY', path, `${path} is in the way`)
-  await disk.makeDirectory(path)
+  await disk.makeDirectory(path, 0o755)
   if (owner !== undefined) await disk.giveTo(path, owner)
 }
 

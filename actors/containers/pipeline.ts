@@ -85,7 +85,7 @@ export function containerProblem(
 export async function prepareIsolators(plan: Plan, context: IsolatorContext): Promise<LaunchInfo> {
   const { run, ports, signal } = context
   if (isolatorsOf(plan).some(([{ isFileless }]) => !isFileless))
-    await ports.disk.makeDirectory(setupPath(run))
+    await ports.disk.makeDirectory(setupPath(run), 0o755)
   await writeText(ports.disk, planPath(run), `${JSON.stringify(plan)}\n`)
   let added: LaunchInfo = {}
   for (const [isolator, config] of isolatorsOf(plan)) {

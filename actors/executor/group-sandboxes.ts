@@ -61,7 +61,8 @@ export async function prepareOrderedGroup(
 ): Promise<void> {
   const agent = await host.user()
   if (agent?.uid === 0) await disk.giveTo(run.sandbox, agent)
-  for (const folder of ['tasks', 'containers']) await disk.makeDirectory(`${run.sandbox}/${folder}`)
+  for (const folder of ['tasks', 'containers'])
+    await disk.makeDirectory(`${run.sandbox}/${folder}`, 0o755)
   const main = [...records.keys()].find(({ lifecycle }) => lifecycle === undefined) as TaskInfo
   const ids = await ownerOf(main, context, host)
   for (const volume of (main.resources ?? []).filter(isPersistentVolume)) {
@@ -91,13 +92,13 @@ export async function makeTaskSandbox(
   // The agent fills it as root, through links that only a group with an order protects.
   if (record.order === undefined && persistent.some(isStorageInImage))
     throw new Error('only a group with a lifecycle can use the storage of a service in an image')
-  await disk.makeDirectory(posix.dirname(own.control))
+  await disk.makeDirectory(posix.dirname(own.control), 0o755)
   await writeTaskRecord(disk, run, task, record)
   if ((await disk.stat(own.sandbox)) === undefined) {
-    await disk.makeDirectory(own.sandbox)
+    await disk.makeDirectory(own.sandbox, 0o755)
     if (ids !== undefined) await disk.giveTo(own.sandbox, ids)
   }
-  await disk.makeDirectory(`${run.sandbox}/tasks`)
+  await disk.makeDirectory(`${run.sandbox}/tasks`, 0o755)
   await disk.symlink(`../containers/${record.id}`, `${run.sandbox}/tasks/${task.task_id.value}`)
   const links = volumes.map((path) => posix.join(run.sandbox, path))
   const folders = { disk, sandbox: run.sandbox, owner: ids, links }

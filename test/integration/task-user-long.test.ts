@@ -33,7 +33,10 @@ test.before(async () => {
   if (imagesProblem() !== undefined) return
   mkdirSync(home, 0o700)
   writeFileSync(join(home, 'private'), 'of root', { mode: 0o644 })
-  up = await new RunningUp(['--http-port', '0', '--agents', '1'], join(home, 'work')).ready()
+  const umask = process.umask(0o077)
+  up = new RunningUp(['--http-port', '0', '--agents', '1'], join(home, 'work'))
+  process.umask(umask)
+  await up.ready()
 })
 test.after(async () => {
   if (up === undefined) return

@@ -50,9 +50,9 @@ export async function changeVolumes(disk: Disk, { remove, make }: VolumeChanges)
   }
   for (const { path, mounted } of make) {
     if (mounted) continue
-    await disk.makeDirectory(posix.join(path, '../..'))
+    await disk.makeDirectory(posix.join(path, '../..'), 0o755)
     await disk.makeDirectory(posix.dirname(path), closedMode)
-    await disk.makeDirectory(path)
+    await disk.makeDirectory(path, 0o755)
     // New parent directories must survive a crash of the host, too.
     let parent = path
     for (let level = 0; level < PARENTS; level++) {

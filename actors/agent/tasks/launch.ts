@@ -207,7 +207,7 @@ function recordsOf(
 /** The link `latest` points to the newest run. */
 async function makeSandbox(disk: Disk, sandbox: string, latest: string): Promise<void> {
   const link = () => disk.symlink(sandbox.slice(sandbox.lastIndexOf('/') + 1), latest)
-  await disk.makeDirectory(sandbox)
+  await disk.makeDirectory(sandbox, 0o755)
   await link().catch(async (error: unknown) => {
     if (!(error instanceof DiskError && error.code === 'EXISTS')) throw error
     await disk.unlink(latest)

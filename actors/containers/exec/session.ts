@@ -174,7 +174,7 @@ async function makeStreams(
   { uid, gid = uid }: Pick<SpawnOptions, 'uid' | 'gid'>,
   disk: Disk,
 ): Promise<void> {
-  await disk.makeDirectory(posix.dirname(directory))
+  await disk.makeDirectory(posix.dirname(directory), 0o755)
   await disk.makeDirectory(directory, closedMode)
   if (uid !== undefined && gid !== undefined) await disk.giveTo(directory, { uid, gid })
 }
