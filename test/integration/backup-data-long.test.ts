@@ -2,8 +2,8 @@
 
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, chownSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { clusterFor } from '../support/cluster.ts'
 import { exampleOf } from '../support/hosts/up.ts'
 import { meseta, Running } from '../support/meseta.ts'
@@ -62,6 +62,13 @@ async function pathIn(service: string, name: string, index = 0): Promise<string>
   return join(Object.values<string>(paths)[0]!, name)
 }
 
+/** As the service would write it, whose user is not the test's. */
+function writeAsTask(path: string, content: string | Uint8Array): void {
+  const { uid, gid } = statSync(dirname(path))
+  writeFileSync(path, content)
+  chownSync(path, uid, gid)
+}
+
 const startsOf = async (service: string) => readFileSync(await pathIn(service, 'starts'), 'utf8')
 
 test('a backup stops only those that ask for it', slow, async () => {
@@ -73,7 +80,7 @@ test('a backup stops only those that ask for it', slow, async () => {
     shop: { ...common, module: './shop.mjs', state_replicas: 1, backup: 'state' },
     wiki: { ...idle, count: 2, backup: 'none' },
   })
-  for (const name of ['db', 'files', 'paused']) writeFileSync(await pathIn(name, 'rows'), rows)
+  for (const name of ['db', 'files', 'paused']) writeAsTask(await pathIn(name, 'rows'), rows)
   await run('store set greeting saved --service shop')
   assert.not.match(await run(`backup save ${file}`), 'warning')
   await until(async () => (await startsOf('paused')) === 'start\nstart\n', {
