@@ -35,13 +35,16 @@ def _running() -> list[Document]:
     records = []
     for path in (path for directory in directories for path in directory.glob("*.json")):
         with contextlib.suppress(OSError, ValueError, KeyError):
-            with open(os.open(path, os.O_RDONLY | os.O_NONBLOCK)) as file:
-                # Another user's record would lead to that user's broker.
-                is_own = os.fstat(file.fileno()).st_uid == os.getuid()
-                record = json.load(file)
-            if is_own and record["scope"] == _own_scope() and _is_running(record):
+            record = _read_own(path)
+            if record and record["scope"] == _own_scope() and _is_running(record):
                 records.append(record)
     return sorted(records, key=lambda record: int(record["start"] or 0))
+
+
+def _read_own(path: Path) -> Document | None:
+    """Another user's record would lead to that user's broker."""
+    with os.fdopen(os.open(path, os.O_RDONLY | os.O_NONBLOCK)) as file:
+        return json.load(file) if os.fstat(file.fileno()).st_uid == os.getuid() else None
 
 
 def _up_directory() -> Path:
@@ -51,7 +54,9 @@ def _up_directory() -> Path:
         return state / "meseta/up"
     if is_root:
         return Path("/var/lib/meseta-up")
-    return Path(os.path.expanduser("~/.local/state/meseta/up"))
+    with contextlib.suppress(RuntimeError):
+        return Path.home() / ".local/state/meseta/up"
+    return Path("/nonexistent")
 
 
 def _is_running(record: Document) -> bool:
@@ -69,6 +74,7 @@ def _is_running(record: Document) -> bool:
 def _own_scope() -> str:
     try:
         boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
-        return " ".join([boot, *(os.readlink(f"/proc/self/ns/{kind}") for kind in ("net", "pid"))])
+        net, pid = (Path("/proc/self/ns", kind).readlink() for kind in ("net", "pid"))
+        return f"{boot} {net} {pid}"
     except OSError:
         return ""

@@ -13,6 +13,8 @@ from urllib.parse import unquote, urlsplit
 from ._local import find_local_cluster, local_cluster_at
 from ._messages import Document
 
+BROKER_VARIABLES = ("URL", "CREDENTIALS", "CA", "CERT")
+
 
 class Login:
     def __init__(
@@ -23,7 +25,7 @@ class Login:
     ) -> None:
         # The login in the environment is meant for its brokers, and must not reach others.
         self._env = os.environ if servers is None else {}
-        named = [self._env.get(f"MESETA_NATS_{key}") for key in ("URL", "CREDENTIALS", "CA", "CERT")]
+        named = [self._env.get(f"MESETA_NATS_{key}") for key in BROKER_VARIABLES]
         if not any([servers, credentials, *named]) and (local := find_local_cluster(cluster)):
             servers, credentials = local["nats_url"], local.get("nats_credentials")
             cluster = local["cluster"]
