@@ -15,7 +15,6 @@ import { upDirectory } from '../../adapters/nats/local-clusters.ts'
 import { systemPerl } from '../../adapters/processes/perl-isolation.ts'
 import { removeTreeSync } from '../../adapters/storage/remove-tree.ts'
 import { usage } from '../../base/command-error.ts'
-import { temporaryPrefix } from '../../cluster/temporary.ts'
 import type { Environment } from '../../settings/config-file.ts'
 import { makeWritable } from '../node/host.ts'
 import { killTasksIn } from './leftovers.ts'
@@ -81,7 +80,7 @@ export function makeDirectories(path: string, mode = enterable): void {
 }
 
 function temporaryDirectory(): WorkDirectory {
-  const path = realpathSync(mkdtempSync(join(tmpdir(), temporaryPrefix)))
+  const path = realpathSync(mkdtempSync(join(tmpdir(), 'meseta-up-')))
   chmodSync(path, enterable)
   return { path, temporary: true }
 }
