@@ -371,6 +371,17 @@ volumes: { data: }`
   assert.equal(imported.web.after[0], { service: 'chown', on: 'success' })
 })
 
+test('a built image does not change to Docker Hub because --images is forgotten', async () => {
+  const yaml = 'services: { web: { build: . } }'
+  for (const images of ['/srv/images', 'registry.example.com/team']) {
+    const cluster = clusterWith((await convert(yaml, {}, { images })).work)
+    assert.equal((await convert(yaml, {}, { cluster, images })).errors, [])
+    assert.match((await convert(yaml, {}, { cluster })).errors.join(), /add --images as before/)
+  }
+  const cluster = clusterWith((await convert(yaml)).work)
+  assert.equal((await convert(yaml, {}, { cluster })).errors, [])
+})
+
 test('restart means what it does in Docker', async () => {
   const restartOf = async (keys: string) => {
     const { restart, restart_max } = await web(keys)

@@ -36,15 +36,35 @@ export interface Outline {
 
 export function outlineOf(key: string, value: Value, project: Project, site: Site): Outline {
   const { findings } = project
+  const image = findings.attempt(() => imageOf(key, value, project, site.images)) ?? ''
+  const stored = storedAs(key, site.cluster)
+  const [build, former] = [value.get('build'), stored?.task.image]
+  // Somebody else may have published an image under that name.
+  if (
+    build &&
+    typeof former === 'string' &&
+    !isOnDockerHub(former) &&
+    isOnDockerHub(image) &&
+    !site.images
+  )
+    findings.refuse(
+      build.at,
+      `runs ${former}, and would change to an image on Docker Hub: add --images as before, or begin its image with docker.io/`,
+    )
   return {
     key,
     value,
-    image: findings.attempt(() => imageOf(key, value, project, site.images)) ?? '',
+    image,
     dependencies: findings.attempt(() => dependenciesOf(value, project)) ?? [],
     ...(findings.attempt(() => networkOf(value, project)) ?? { net: 'bridge', joins: undefined }),
     restart: findings.attempt(() => restartOf(value)),
-    stored: storedAs(key, site.cluster),
+    stored,
   }
+}
+
+/** Whether its name has no registry. */
+function isOnDockerHub(image: string): boolean {
+  return /^docker:\/\/(?![^/]*[.:][^/]*\/|localhost\/)/.test(image)
 }
 
 export function isAwaited({ condition }: Dependency): boolean {
