@@ -174,7 +174,7 @@ test('a member learns why her folder is not live', async () => {
     for (const { agent_info } of answer.get_agents?.agents ?? []) agent_info.ip = undefined
     return answer
   }
-  writeFileSync(join(directory, 'app.conf'), '')
+  writeFileSync(join(directory, 'app.conf'), 'port 80')
   const { notes, dryRuns } = await plan(service('web', 'volumes: ["./app.conf:/app.conf"]'))
   assert.match(notes, /no live folders, because your login .*app.conf\. .* mount_host_paths/)
   assert.is(dryRuns, 2)
