@@ -39,11 +39,13 @@ test('agents that return one after another bring no older release back', slow, a
   assert.is((await runData(plan)).failure, undefined)
 })
 
+const swapAtOnce: DataAction = { type: 'swap', data: 'v', pauseMs: 0 }
+
 const guards = [
   {
     rule: /^D1: \S+ writes to [vw] beside/,
     name: 'the claims of outgoing instances',
-    plan: [...steps('v', 'start'), ...steps('w', 'start', 'swap')],
+    plan: [...steps('v', 'start'), swapAtOnce, ...steps('v', 'start')],
     owner: ServiceWorkload.prototype,
     without: { rollout: undefined },
   },
