@@ -197,7 +197,7 @@ for (const way of ['its document is applied', 'it has ended'])
     assert.match((await w.service('other')).reason, `meseta task kill ${running[0]}`)
 
     if (way === 'it has ended') await reboot()
-    else await w.apply(db(change.after))
+    else await w.apply(db(change.after), { leave_storage: true, share_data: true })
     await w.reaches('other', 'running')
     await w.stop()
   })
