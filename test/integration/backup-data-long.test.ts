@@ -53,7 +53,7 @@ function allRun(): Promise<unknown> {
 
 async function apply(service: object): Promise<void> {
   writeFileSync(join(directory, 'work.json'), JSON.stringify({ service }))
-  await run(`apply -f ${directory}/work.json`)
+  await run(`apply -f ${directory}/work.json --leave-storage`)
   await allRun()
 }
 
