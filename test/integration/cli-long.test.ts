@@ -41,8 +41,9 @@ test('a command runs as a task, with its output and its exit code', slow, async 
 })
 
 test('Mesos clients reach each agent at the address that the list of agents gives', async () => {
-  const json = async (url: string) => (await fetch(url)).json()
-  const { slaves } = await json(`${/web pages +(http:\S+)/.exec(up.stdout)?.[1]}/slaves`)
+  const headers = { authorization: `Basic ${btoa(`admin:${up.variables.MESETA_TOKEN}`)}` }
+  const json = async (url: string) => (await fetch(url, { headers })).json()
+  const { slaves } = await json(`${up.webAddress}/slaves`)
   assert.is(slaves.length, 2)
   for (const { id, pid } of slaves) {
     const state = await json(`http://${pid.split('@')[1]}/state`)

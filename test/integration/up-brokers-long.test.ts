@@ -29,10 +29,8 @@ test('every node gets the addresses of all brokers', async () => {
   assert.equal(Object.keys(up.file.pids).sort(), nodes)
 })
 
-test('the web pages are not on their usual port, as was asked', async () => {
-  await up.says(/web pages +\S+ /)
-  const [, port] = /web pages +http:\/\/127.0.0.1:(\d+)/.exec(up.stdout) ?? []
-  assert.ok(Number(port) > 5060, up.stdout)
+test('the web pages are not on their usual port, as was asked', () => {
+  assert.ok(Number(new URL(up.webAddress).port) > 5060, up.stdout)
 })
 
 const asRoot = test.skipIf(rootProblem())
