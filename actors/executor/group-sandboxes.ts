@@ -146,7 +146,7 @@ async function writeTaskRecord(
   task: TaskInfo,
   record: TaskRecord,
 ): Promise<void> {
-  await disk.makeDirectory(recordsPath(run))
+  await disk.makeDirectory(recordsPath(run), 0o755)
   await disk.writeFile(recordPath(run, task), new TextEncoder().encode(JSON.stringify(record)))
 }
 
