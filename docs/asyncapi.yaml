@@ -2583,7 +2583,7 @@ operations:
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.RESTART_SERVICE:
     action: "receive"
-    summary: "Replaces all instances step by step, as in an update. They get the current image and secrets."
+    summary: "Replaces all instances step by step, as in an update. They keep their images, and get the current secrets."
     channel:
       $ref: "#/channels/workCall"
     messages:
@@ -7556,6 +7556,8 @@ components:
           type:
             type: "string"
             const: "GET_AGENT"
+          with_network_mounts:
+            type: "boolean"
     agentCall.GET_AGENT.reply:
       name: "GET_AGENT reply"
       summary: "Answers GET_AGENT."
@@ -7577,6 +7579,10 @@ components:
                 $ref: "#/components/schemas/DrainConfig"
               estimated_drain_start_time:
                 $ref: "#/components/schemas/TimeInfo"
+              network_mounts:
+                type: "array"
+                items:
+                  type: "string"
     agentCall.GET_TASKS:
       name: "GET_TASKS"
       summary: "The tasks of the agent."
@@ -8510,6 +8516,14 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 128
+              from_command:
+                type: "boolean"
+              overwrite:
+                type: "boolean"
+              leave_storage:
+                type: "boolean"
+              share_data:
+                type: "boolean"
           request_id:
             type: "string"
             minLength: 1
@@ -9276,7 +9290,7 @@ components:
             description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.RESTART_SERVICE:
       name: "RESTART_SERVICE"
-      summary: "Replaces all instances step by step, as in an update. They get the current image and secrets."
+      summary: "Replaces all instances step by step, as in an update. They keep their images, and get the current secrets."
       payload:
         type: "object"
         required:
@@ -9304,6 +9318,8 @@ components:
                 additionalProperties:
                   type: "string"
                   pattern: "^(sha256|sha512|content):[0-9a-f]{64,128}$"
+              pull:
+                type: "boolean"
           request_id:
             type: "string"
             minLength: 1
@@ -9904,6 +9920,11 @@ components:
                   type: "integer"
                   minimum: 0
                   maximum: 9007199254740991
+              only:
+                type: "array"
+                items:
+                  type: "string"
+                maxItems: 1000
               restore:
                 type: "string"
               volume:
@@ -15465,6 +15486,8 @@ components:
             may_finish:
               type: "boolean"
               description: "The group goes on if this sidecar exits with 0."
+            may_fail:
+              type: "boolean"
             after_main:
               type: "boolean"
               description: "It starts after the main task. The agent needs the feature after_main."
@@ -16241,6 +16264,8 @@ components:
           type: "array"
           items:
             type: "string"
+        has_followed:
+          type: "boolean"
         ended:
           type: "object"
           additionalProperties:
@@ -16249,6 +16274,21 @@ components:
             maximum: 4294967295
         succeeded:
           type: "number"
+        former_defaults:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "field"
+              - "keep"
+              - "take"
+            properties:
+              field:
+                type: "string"
+              keep:
+                type: "string"
+              take:
+                type: "string"
     Work.NameEntry:
       type: "object"
       required:
@@ -16960,6 +17000,10 @@ components:
           type: "integer"
           minimum: 0
           maximum: 4294967295
+        failed:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
         version:
           type: "integer"
           minimum: 0
@@ -17158,6 +17202,21 @@ components:
                 type: "number"
               superseded:
                 type: "boolean"
+        former_defaults:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "field"
+              - "keep"
+              - "take"
+            properties:
+              field:
+                type: "string"
+              keep:
+                type: "string"
+              take:
+                type: "string"
         deployment:
           $ref: "#/components/schemas/Work.Deployment"
         outcome:
