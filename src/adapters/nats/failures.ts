@@ -79,7 +79,8 @@ export function connectFailed(
   const why = reasonOf(cause)
   let message = `the NATS server at ${at} refused the connection (${why}): ${adviceFor(cause)}`
   if (/authorization violation/i.test(why) && !isSecured && at.includes('127.0.0.1'))
-    message += '. The broker of "meseta up" admits only the user who started it, and tasks with a login'
+    message +=
+      '. The broker of "meseta up" admits only the user who started it, and tasks with a login'
   else if (isUnreachable(cause) && isSecured)
     message = `no NATS server answers at ${at} (${why}): check that the servers run, and that no firewall is in the way. If they have new addresses, put one into nats_url`
   else if (isUnreachable(cause))
