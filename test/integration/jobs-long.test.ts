@@ -27,6 +27,8 @@ const at = (...names: string[]) => join(directory, ...names)
 let scheduler: Running | undefined
 
 test.before(async () => {
+  // Jobs run as a user without rights, and signal through files here.
+  chmodSync(directory, 0o777)
   const args = ['start', 'scheduler', '--work-dir', at('scheduler'), '--lease-ms', '20000']
   scheduler = new Running(args, { MESETA_NATS_URL: cluster().natsUrl })
   await scheduler.says(/became the leading scheduler/)
@@ -248,7 +250,6 @@ test(
 test('a pipeline of commands follows one run, and says why a step has not run', slow, async () => {
   const inRole = (...args: string[]) => meseta('job', args[0]!, '--role', 'lab', ...args.slice(1))
   const gate = file('gate', '')
-  chmodSync(directory, 0o755)
   const prepare = `until test -s ${gate}; do sleep 0.1; done; exit $(cat ${gate})`
   await inRole('run', 'prep', '--', prepare)
   const child = ['job', 'run', '--role', 'lab', '--after', 'prep', '--wait', 'step', '--', 'true']
