@@ -113,3 +113,11 @@ export function taskOfPrincipal(principal: string | undefined): TaskPrincipal | 
     ...(reserves && { reserves }),
   }
 }
+
+/**
+ * Where an agent lists its brokers, beside the `MESETA_COMMAND` of its tasks. A task's variables keep the
+ * addresses of its start, and after a restore all servers may have others.
+ */
+export function brokersFileBeside(command: string): string {
+  return `${command}.brokers`
+}

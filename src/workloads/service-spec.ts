@@ -86,7 +86,7 @@ const fields = table({
 type Given = Read<typeof fields>
 
 export type ServiceDocument = Omit<Given, 'update'> & {
-  readonly update: Given['update'] & Budget
+  readonly update: Given['update'] & Pick<Budget, 'surge'>
 }
 
 function withSurge(given: Given): ServiceDocument {

@@ -208,7 +208,6 @@ export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
     canary: free,
     traffic: free,
     surge: free,
-    ignores_surge: free,
     min_available: free,
     healthy_after: free,
     deadline: free,

@@ -69,7 +69,6 @@ const testAgentFlags: Flags = {
   'update-retry-min-ms': 500,
   'update-retry-max-ms': 2000,
   'executor-shutdown-grace-ms': 1000,
-  'stop-grace-max-ms': 1000,
   'executor-reregistration-timeout-ms': 1000,
   'kill-tasks-on-stop': true,
 }
@@ -189,7 +188,9 @@ class Processes implements TestCluster {
     const resources = this.#options.resources ?? 'cpus:4;mem:4096;disk:4096;ports:[31000-31999]'
     for (let index = 1; index <= agents; index++) {
       const hostname = `agent-${index}`
-      const own = { resources, hostname }
+      // An earlier release lacks this option.
+      const stopsSoon = this.#options.program === undefined && { 'stop-grace-max-ms': 1000 }
+      const own = { resources, hostname, ...stopsSoon }
       this.#add(hostname, 'agent', { ...testAgentFlags, ...own, ...this.#options.agentFlags })
     }
     await Promise.all([...this.#members.values()].map((member) => this.#spawn(member)))

@@ -6,8 +6,10 @@ import { posix, resolve } from 'node:path'
 import { IsIPv4, IsIPv6 } from 'typebox/format'
 import { MesetaError } from '../../../protocol/errors.ts'
 import type { Result } from '../../../protocol/result.ts'
+import { brokersFileBeside } from '../../../protocol/task-logins.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
+import { withoutCredentials } from '../../../src/adapters/nats/address.ts'
 import { openChecksummed } from '../../../src/adapters/storage/checksummed-store.ts'
 import { makeDurableDirectory } from '../../../src/adapters/storage/durable-directory.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
@@ -95,7 +97,7 @@ export async function prepareAgent(
     const differs = difference !== undefined
     const variables = {
       MESETA_IP: announced.ip,
-      ...(await commandVariable(options.work_dir, ports)),
+      ...(await commandVariable(options, ports)),
       ...support.value.variables,
     }
     const given = { support: { ...support.value, variables }, access, ...plugIns }
@@ -255,10 +257,11 @@ const unreadable =
 /**
  * Writes a script that every user may run, and returns the variable with its path. An installation
  * has no such file of its own: its `main.js` needs a Node, which may not be on a task's PATH.
+ * Beside it go the present addresses of the brokers.
  */
 async function commandVariable(
-  workDir: string,
-  { disk, log }: Pick<Ports, 'disk' | 'log'>,
+  { work_dir: workDir, nats_url }: AgentOptions,
+  { disk, log, host }: Pick<Ports, 'disk' | 'log' | 'host'>,
 ): Promise<{ readonly MESETA_COMMAND?: string }> {
   // Such a disk has no programs.
   if (disk.setMode === undefined) return {}
@@ -278,6 +281,8 @@ async function commandVariable(
     // Tasks that outlived the last agent may be running it.
     await disk.writeFile(`${path}.new`, script, 0o755)
     await disk.rename(`${path}.new`, path)
+    const brokers = withoutCredentials(nats_url || (host.env().MESETA_NATS_URL ?? ''))
+    await disk.writeFile(brokersFileBeside(path), new TextEncoder().encode(brokers), 0o644)
   } catch (error) {
     // On a full disk, the script of the last start still serves.
     log.write('warn', 'could not write the command for tasks', { path, error: String(error) })

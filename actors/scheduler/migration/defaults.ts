@@ -63,7 +63,8 @@ export function keepDefaultsOfService(service: Service, defaults: Defaults): voi
 /** Up to release 0.9.0, a document without a surge got 1. The new default only affects later updates. */
 function withoutFormerSurge(stored: ServiceDocument): ServiceDocument {
   if (stored.update.surge !== 1 || defaultSurge(stored) === 1) return stored
-  return { ...stored, update: { ...stored.update, ignores_surge: true } }
+  const update = { ...stored.update, ignores_surge: true }
+  return { ...stored, update }
 }
 
 export function keepDefaultsOfJob(job: Job, defaults: Defaults): void {

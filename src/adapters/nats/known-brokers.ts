@@ -17,9 +17,10 @@ import { basename, dirname, join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { generationOfBroker } from '../../../protocol/broker-names.ts'
 import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
+import { brokersFileBeside } from '../../../protocol/task-logins.ts'
 import { attempt } from '../../base/attempt.ts'
 import { writeWhole } from '../storage/whole-file.ts'
-import { addressProblem, hostAndPortOf } from './address.ts'
+import { addressProblem, hostAndPortOf, splitAddresses } from './address.ts'
 import type { Greeting } from './nats-socket.ts'
 
 /** The content of the file. Brokers are `host:port`. */
@@ -91,11 +92,12 @@ export class KnownBrokers {
 
   /**
    * Asks the servers where the brokers are, for when none answers. An old server knows its
-   * successors. Resolves with whether there is something new to try.
+   * successors, and in a task so does its agent. Resolves with whether there is something new to try.
    */
   async search(): Promise<boolean> {
     const before = this.addresses
-    await this.#ask(this.#followed ? before : before.filter((each) => each.endsWith(usualPort)))
+    const own = this.#followed ? before : before.filter((each) => each.endsWith(usualPort))
+    await this.#ask([...new Set([...own, ...brokersOfAgent()])])
     return this.addresses.some((each) => !before.includes(each))
   }
 
@@ -143,6 +145,13 @@ function stateDirectory(
 ): string | undefined {
   const ofUser = XDG_STATE_HOME || (HOME && join(HOME, '.local', 'state'))
   return STATE_DIRECTORY?.split(':')[0] || (ofUser && join(ofUser, 'meseta', 'logins'))
+}
+
+/** Empty outside a task. */
+function brokersOfAgent({ MESETA_COMMAND } = process.env): string[] {
+  const listed =
+    MESETA_COMMAND && attempt(() => readFileSync(brokersFileBeside(MESETA_COMMAND), 'utf8'))
+  return spelled(splitAddresses(listed || ''))
 }
 
 function brokerAt(host: string, port: number): string {

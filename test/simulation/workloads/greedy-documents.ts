@@ -132,7 +132,7 @@ const route = { port: 'p', sticky: true, drain: FOREVER, protocol: 'h2c' }
 const times = { down_after: FOREVER, give_back_after: FOREVER, interval: 1, timeout: '24h' }
 
 const ofServices = (bytes: number): Document[] => [
-  { count: 10_000, storage: HUGE, restart: 'on-failure' },
+  { count: 10_000, storage: HUGE, restart: 'on-failure', restart_max: Number.MAX_SAFE_INTEGER },
   { mode: 'global' },
   {
     command: undefined,

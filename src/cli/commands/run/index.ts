@@ -31,7 +31,7 @@ export const runCommand = command({
   passThrough: true,
   summary: 'Run a command as one or more tasks and show the output.',
   about:
-    'With a single task, prints its output and exits with its exit code (128 + n for signal n). With several tasks, exits with 1 if one of them fails. Ctrl-C kills the tasks and exits with 130.',
+    'With a single task, prints its output and exits with its exit code (128 + n for signal n). With several tasks, exits with 1 if one of them fails. Ctrl-C kills the tasks and exits with 130. Without a connection, they go on for ten minutes.',
   examples: [
     ["meseta run -- sh -c 'echo hi; exit 3'", 'prints hi, exits with 3'],
     ['meseta run --shell "ls | wc -l"', 'a shell command'],
