@@ -253,7 +253,10 @@ test('without room for a copy, a dump is restored in place, and no instance stop
 test('storage that another service writes to is neither emptied nor taken back', async () => {
   const shared = { name: 'media', size: 10 }
   const cluster = await started({ storage: { data: 10, shared }, backup: { ...dump, empty: true } })
-  await cluster.w.apply({ service: { web: { ...common, storage: { shared } } } })
+  await cluster.w.apply(
+    { service: { web: { ...common, storage: { shared } } } },
+    { share_data: true },
+  )
   await cluster.w.reaches('web', 'running')
   const instances = await cluster.w.instances('web')
   const { notes } = await cluster.step(await cluster.switchTo('dump'))

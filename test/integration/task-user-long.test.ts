@@ -22,6 +22,14 @@ async function run(...args: string[]): Promise<string> {
   return stdout
 }
 
+/** In a process of its own, because `exec` writes to the real standard output. */
+async function exec(service: string, script: string): Promise<string> {
+  const args = ['service', 'exec', service, '--', 'sh', '-c', script]
+  const { code, stdout, stderr } = await new Running(args, { MESETA_NATS_URL: up.file.nats }).ended
+  assert.is(code, 0, stderr)
+  return stdout
+}
+
 async function start(name: string, service: object): Promise<void> {
   writeFileSync(join(home, 'work.json'), JSON.stringify({ service: { [name]: service } }))
   await run('apply', '-f', join(home, 'work.json'))
@@ -58,7 +66,7 @@ withRoot('a plain service uses all that it was given, and nothing else', slow, a
     health: { command: 'test -w data/ready -a -w named/c -a -w app.conf', interval: '1s' },
     update: { healthy_after: 0 },
   })
-  const inTask = (script: string) => run('service', 'exec', 'plain', '--', 'sh', '-c', script)
+  const inTask = (script: string) => exec('plain', script)
   assert.is(await inTask('whoami; id -G'), 'meseta-task\n65530\n')
   assert.is(await inTask('stat -Lc %a keys/key; cat keys/key'), '600\nsesame')
   assert.is(await inTask(`ls ${home}`), 'work\n')
@@ -68,7 +76,7 @@ withRoot('a plain service uses all that it was given, and nothing else', slow, a
 withRoot('an image runs as its USER', slow, async () => {
   const image = dockerArchive({ User: '1234:1234' })
   await start('app', { image, command: 'exec sleep 1000', update: { healthy_after: 0 } })
-  assert.is(await run('service', 'exec', 'app', '--', 'id', '-u'), '1234\n')
+  assert.is(await exec('app', 'id -u'), '1234\n')
 })
 
 test.run()

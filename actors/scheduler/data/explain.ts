@@ -71,7 +71,7 @@ function explainTransfer({ holder, kind }: TransferClaim): Reason {
 export function doubtAbout({ document, isLasting }: Workload): string | undefined {
   const { name, from_backup } = document
   if (from_backup?.hint === undefined) return undefined
-  return `${name} may have changed after the backup: ${from_backup.hint}. Its tasks keep running, but none starts until you apply its current document. To keep the backup's document, end any newer task with "meseta task kill", and apply the output of "meseta ${isLasting ? 'service' : 'job'} export ${name}"`
+  return `${name} may have changed after the backup: ${from_backup.hint}. No task of it is ended, and none starts until you apply its current document. To keep the backup's document, end any newer task with "meseta task kill", and apply the output of "meseta ${isLasting ? 'service' : 'job'} export ${name}"`
 }
 
 export function missingStorage(storage: string, alternative = ''): Reason {
