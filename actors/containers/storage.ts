@@ -94,6 +94,8 @@ interface Place {
   /** In the image or the sandbox. */
   readonly path: string
   readonly isNamed?: boolean
+  /** The task is the main one of its instance, and this is the instance's own storage. */
+  readonly isOfMain?: boolean
   readonly subpath?: string | undefined
   readonly pin?: string | undefined
   /** A task that only reads must not become the owner. */
@@ -114,6 +116,7 @@ export async function fillStorage(context: IsolatorContext, launch: LaunchInfo):
       volume: posix.join(run.sandbox, linkOfVolume(resource)),
       path: resource.disk?.volume?.container_path ?? '',
       isInImage: isStorageInImage(resource),
+      isOfMain: resource.shared === undefined,
     }))
   const named = namedMountsOf(containerConfig).map((each) => ({
     ...each,
@@ -133,6 +136,7 @@ export async function fillStorage(context: IsolatorContext, launch: LaunchInfo):
         await prepareWith('/bin/sh', ['-c', claimScript, 'sh', volume, ids], path, context)
       continue
     }
+    if (place.isOfMain && owner?.uid) await takeFromPart(`${volume}/.`, owner.uid, disk)
     // A team has only one user, and no root that could give the rest of the storage to it later.
     if (subpath !== undefined && user.isOfTeam && owner !== undefined && (await isOfRoot()))
       await disk.giveTo(`${volume}/.`, owner)
@@ -148,6 +152,14 @@ export async function fillStorage(context: IsolatorContext, launch: LaunchInfo):
     else if (owner !== undefined && !readOnly && (await isOfRoot()))
       await disk.giveTo(`${volume}/.`, owner)
   }
+}
+
+/** A sidecar starts first, and so gets the empty volume. It can still write there, through its group. */
+async function takeFromPart(folder: string, uid: number, disk: Disk): Promise<void> {
+  const present = await disk.stat(folder)
+  if (present === undefined || present.uid === 0 || present.uid === uid) return
+  await disk.giveTo(folder, { uid, gid: present.gid })
+  await disk.setMode?.(folder, (present.mode & 0o777) | 0o070)
 }
 
 async function prepareWith(

@@ -79,4 +79,20 @@ withRoot('an image runs as its USER', slow, async () => {
   assert.is(await exec('app', 'id -u'), '1234\n')
 })
 
+withRoot(
+  'a sidecar with another USER does not take the storage of its main task',
+  slow,
+  async () => {
+    const command = 'exec sleep 1000'
+    await start('db', {
+      image: dockerArchive({ User: '1234:1234' }),
+      command,
+      storage: { '/data': '10MB' },
+      sidecar: { exporter: { image: dockerArchive({ User: '99:99' }), command } },
+      update: { healthy_after: 0 },
+    })
+    assert.is(await exec('db', 'touch /data/rows; stat -c %u /data /data/rows'), '1234\n1234\n')
+  },
+)
+
 test.run()

@@ -66,6 +66,11 @@ export class Database {
 
   #install(host: string): void {
     const { processes, disk, storage } = this.#world.ports(host)
+    // An agent gives named storage to the user of its first writer.
+    processes.script(
+      ({ args }) => args.some((each) => each.includes('chown')),
+      () => ({ runMs: 0 }),
+    )
     processes.script(
       ({ args }) => args.at(-1) === 'serve',
       (options) => ({ program: () => this.#serve(host, options) }),
