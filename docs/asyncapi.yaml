@@ -15488,6 +15488,7 @@ components:
               description: "The group goes on if this sidecar exits with 0."
             may_fail:
               type: "boolean"
+              description: "The group also goes on if the program of this sidecar fails."
             after_main:
               type: "boolean"
               description: "It starts after the main task. The agent needs the feature after_main."

@@ -265,6 +265,7 @@ TaskInfo:
   lifecycle: For all tasks of a group but the last, which is its main task. They then start in order and end in reverse.
   lifecycle.type: INIT must finish before the next task starts. SIDECAR must run, and be healthy if it has a check.
   lifecycle.may_finish: The group goes on if this sidecar exits with 0.
+  lifecycle.may_fail: The group also goes on if the program of this sidecar fails.
   lifecycle.after_main: It starts after the main task. The agent needs the feature after_main.
 CommandInfo:
   .: A command. Its texts must be UTF-8.

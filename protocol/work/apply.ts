@@ -29,7 +29,7 @@ const consentFields = {
   from_command: Type.Optional(Type.Boolean()),
   /** Such documents may replace any service or job. */
   overwrite: Type.Optional(Type.Boolean()),
-  /** A service may go on without storage that has its data. */
+  /** A service or job may go on without storage that has its data. */
   leave_storage: Type.Optional(Type.Boolean()),
   /** A service may write to data that the same program writes to under another name. */
   share_data: Type.Optional(Type.Boolean()),

@@ -32,7 +32,7 @@ export const roleSetting = {
 }
 
 export const leaveStorageSetting = {
-  leave_storage: option.flag('let a service go on without storage that has its data'),
+  leave_storage: option.flag('let a service or job go on without storage that has its data'),
 }
 
 export const overwriteSetting = {

@@ -140,7 +140,6 @@ const instance = {
   init,
   sidecar: { ...init, health, before_init: free, restart: free },
   // The commands run in the instances of the same version, as their user.
-  backup: { data: free, stop: free, dump: free, restore: free, empty: free },
   gpus: needs<unknown>('offer'),
   ports: { host: needs<unknown>('offer'), to: free, service: free, protocol: free, private: free },
   net: free,
@@ -182,6 +181,7 @@ const route = {
 
 export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
   ...instance,
+  backup: { data: free, stop: free, dump: free, restore: free, empty: free },
   route,
   routes: route,
   count: free,
@@ -218,6 +218,7 @@ export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
 
 export const jobFieldsOfTeams: Classification<JobDocument> = {
   ...instance,
+  backup: { data: free },
   schedule: free,
   after: { job: free, on: free },
   zone: free,

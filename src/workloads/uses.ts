@@ -53,7 +53,7 @@ export function storageOf(
   return [...namedStorage(instance)].map(([name, size]) => [qualifyName(name, role), size])
 }
 
-export function pathsOf(template: Template): string[] {
+export function pathsOf(template: TaskDocument & WithParts): string[] {
   return tasksOf(template)
     .flatMap(writtenPaths)
     .map(({ path }) => path)

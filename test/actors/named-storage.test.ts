@@ -251,7 +251,7 @@ test('a plan warns if a service with named storage changes its user', async () =
   await running(w, 'web')
   const { changes } = (await plan(w, { service: { web: { ...sharing(), user: 'nobody' } } }))
     .apply_work
-  assert.match(changes[0].warnings.join(), /keep their owner. To keep its user, set user to root$/)
+  assert.match(changes[0].warnings.join(), /keep their owner.*service chown.*or set user to root$/)
   await w.stop()
 })
 

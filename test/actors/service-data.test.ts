@@ -137,6 +137,18 @@ test('a document that leaves data behind needs consent, also after a removal', a
   await w.stop()
 })
 
+test('a writer that would see other files of named storage needs consent, and a reader does not', async () => {
+  const w = await cluster(db(named))
+  const mount = (more) => ({ storage: { data: { ...named.storage.data, ...more } } })
+  const job = (fields) => ({ job: { report: { command: 'true', ...fields } } })
+  assert.match(await refusalOf(w, db(mount({ subpath: 'x' }))), 'no longer gets the storage db,')
+  await w.apply(job(named))
+  assert.match(await refusalOf(w, job(mount({ name: 'other' }))), 'job.report no longer gets')
+  await w.apply(job(reader))
+  assert.is(await refusalOf(w, job({})), 'accepted')
+  await w.stop()
+})
+
 for (const [kind, fields] of Object.entries({ 'its own': { storage: '10MB' }, named })) {
   test(`a failed update starts no old version on ${kind} storage, until somebody asks`, async () => {
     const w = await cluster(db(fields))

@@ -1,7 +1,9 @@
 /** A server is replaced by a restore, joins again, and gets a new address. */
-import { copyFileSync } from 'node:fs'
+import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { serverPaths } from '../../protocol/servers.ts'
+import { brokersFileBeside } from '../../protocol/task-logins.ts'
+import { KnownBrokers } from '../../src/adapters/nats/known-brokers.ts'
 import { exchangeNotices } from '../../src/host/files/generations.ts'
 import { callServer, listOf } from '../../src/host/files/requests.ts'
 import { noticesOf } from '../../src/security/servers/generations.ts'
@@ -14,6 +16,17 @@ import { until } from '../support/wait.ts'
 const test = suite('generations')
 const servers: Server[] = []
 test.after(() => Promise.all(servers.map((each) => each.stop())))
+
+/** The brokers that a task finds once its own are gone, and its agent has joined this server. */
+async function foundInTask(server: Server, ca: string): Promise<string[]> {
+  const sandbox = temporaryDirectory('task')
+  const gone = `127.0.0.1:${await freePorts()}`
+  const known = new KnownBrokers(join(sandbox, 'login.creds'), [gone], () => ca)
+  process.env.MESETA_COMMAND = join(sandbox, 'meseta')
+  writeFileSync(brokersFileBeside(process.env.MESETA_COMMAND), `tls://127.0.0.1:${server.port + 1}`)
+  await known.search().finally(() => delete process.env.MESETA_COMMAND)
+  return known.addresses.filter((each) => each !== gone)
+}
 
 test('an old server retires only for a restore of its own cluster, and can join it', {
   timeoutMs: 600_000,
@@ -44,6 +57,7 @@ test('an old server retires only for a restore of its own cluster, and can join 
     [list.generation, list.servers.map(({ id }) => id)],
     [next.host.shared.generation, ['next']],
   )
+  assert.equal(await foundInTask(next, trust.ca), [`127.0.0.1:${next.port + 1}`])
   const call = { path: serverPaths.authority }
   assert.is(await callServer(next.host, place, trust, call).catch(({ code }) => code), 'NOT_FOUND')
 

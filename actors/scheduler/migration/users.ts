@@ -4,6 +4,7 @@ import { mapValues } from '../../../src/base/map-values.ts'
 import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
+import { pathsOf } from '../../../src/workloads/uses.ts'
 import type { Document, FormerDefault } from './former-default.ts'
 
 const MAIN = 'the main task'
@@ -37,9 +38,10 @@ export const formerUser: FormerDefault = {
     const take = lineFor(tasks, ({ image }) =>
       image === undefined ? `user = "${usual}"` : 'image_user = true',
     )
+    const hasData = usesStorage(stored) || pathsOf(stored).length > 0
     return {
       keep: lineFor(tasks, () => `user = "${user}"`),
-      take: usesStorage(stored) && user === 'root' ? `${take}  # ${storageAdvice(stored)}` : take,
+      take: hasData && user === 'root' ? `${take}  # ${storageAdvice(stored)}` : take,
     }
   },
 }
@@ -66,6 +68,8 @@ function lineFor(
 
 function storageAdvice(stored: Document): string {
   if (stored.image !== undefined) return "if the image has a USER, it may not own root's files"
+  if (!usesStorage(stored))
+    return `first hand over its files, on each host: chown -R ${taskUser.uid} ${pathsOf(stored).join(' ')}`
   return 'update' in stored
     ? `first hand over its files: meseta service chown NAME ${taskUser.name}`
     : `first hand over its files: meseta storage chown NAME ${taskUser.name}`

@@ -67,10 +67,10 @@ test('a team keeps the id of its user, which owns its files', () => {
   assert.equal(newTeam('shop').user, { name: 'team-shop', uid: 1_975_025_107 })
 })
 
-test('a member needs a team where there are any, and one that was issued for a team always does', () => {
+test('a member needs a team, also where there are none', () => {
   const withTeams = aclsOfPolicy(policyOf(registryAfter(...shop))).value
   const refused = (acls, login: string, tags: string[]) => refusalOfLogin(acls, login, tags)?.code
-  assert.is(refused(noAcls, 'eve', ['member']), undefined)
+  assert.is(refused(noAcls, 'eve', ['member']), 'DENIED')
   assert.is(refused(noAcls, 'eve', ['member', 'team']), 'DENIED')
   assert.is(refused(withTeams, 'eve', ['member']), 'DENIED')
   assert.is(refused(withTeams, 'ann', ['member', 'team']), undefined)

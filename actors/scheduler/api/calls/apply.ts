@@ -17,6 +17,7 @@ import {
   storageRefusals,
   writerWarnings,
 } from '../../data/documents.ts'
+import { leftStorageRefusals } from '../../data/left-storage.ts'
 import { sourceRefusals } from '../../files/sent-files.ts'
 import { jobChanges, jobRefusals } from '../../jobs/changes.ts'
 import { loginRefusals } from '../../logins/launching.ts'
@@ -25,11 +26,7 @@ import { updateWarnings } from '../../placement/update-room.ts'
 import { secretWarnings } from '../../secrets/store.ts'
 import { cycleRefusals } from '../../services/dependencies.ts'
 import { tlsWarnings } from '../../services/traffic/certificates.ts'
-import {
-  leftStorageRefusals,
-  serviceChanges,
-  serviceRefusals,
-} from '../../services/updates/changes.ts'
+import { serviceChanges, serviceRefusals } from '../../services/updates/changes.ts'
 import type { SchedulerState } from '../../state.ts'
 import { maySee } from '../access.ts'
 import { ownerRefusals, ownerWarnings } from '../file-owners.ts'
@@ -64,7 +61,7 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
     const refusals = [
       ...(share_data ? [] : writers.flatMap(refusalOfWriter)),
       ...(from_command && !overwrite ? overwriteRefusals(all) : []),
-      ...(leave_storage || overwrite ? [] : leftStorageRefusals(state.services, documents.service)),
+      ...(leave_storage || overwrite ? [] : leftStorageRefusals(state.data, all)),
       ...cycleRefusals(state, documents.service),
       ...sourceRefusals(state.files, documents, (sha256) => plan && (coming?.has(sha256) ?? true)),
       ...serviceRefusals(state.services, documents.service),

@@ -12,7 +12,7 @@ import { serviceToRunIn } from '../../../../src/workloads/scale.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
-import { storageOf } from '../../../../src/workloads/uses.ts'
+import { pathsOf, storageOf } from '../../../../src/workloads/uses.ts'
 import { because, maybe, refusalAbout } from '../../core/reasons.ts'
 import { addWorkload, saveWorkload } from '../../core/state.ts'
 import type { Change } from '../../core/workload.ts'
@@ -26,7 +26,6 @@ import { problemOfCount } from '../state-replicas.ts'
 import { reassignRoutes } from '../traffic/routing.ts'
 import { ServiceWorkload, serviceOf, servicesOf } from '../workload.ts'
 import { initDeployments, trackDeployments } from './deployments.ts'
-import { leftStorage } from './left-storage.ts'
 import { applyDocument } from './updates.ts'
 import { renumberInstances } from './versions.ts'
 
@@ -129,23 +128,6 @@ function serviceWarnings(
   return warnings
 }
 
-/** After a restore, the stored document may be the outdated one. */
-export function leftStorageRefusals(
-  state: ServicesState,
-  services: WorkloadDocuments['service'],
-): Finding[] {
-  return Object.entries(services).flatMap(([name, document]) => {
-    const present = serviceOf(state, name)?.document
-    const { from_backup } = present ?? {}
-    if (from_backup !== undefined && (from_backup.hint !== undefined || !from_backup.applied))
-      return []
-    return leftStorage(state.data, name, present, document).flatMap((left) => {
-      const message = `${left.message}, and would run without that data. Keep it in storage, if necessary beside the new one while you copy its files. To go on without it, add --leave-storage: the data then stays on its host`
-      return refusalAbout({ kind: 'service', name }, { ...left, message }, 'storage')
-    })
-  })
-}
-
 function ownerWarnings(
   { colocations }: DataState,
   present: Service,
@@ -162,12 +144,17 @@ function ownerWarnings(
       ([name]) =>
         colocations.bindingOf(name)?.used && new Map(storageOf(present.name, document)).has(name),
     )
-  if (!keepsData) return []
-  const remedy = before?.user === undefined ? '' : `. To keep its user, set user to ${before.user}`
+  const [path] = pathsOf(document).filter((each) => before && pathsOf(before).includes(each))
+  if (!keepsData && path === undefined) return []
+  const handOver = keepsData
+    ? `"meseta service chown ${present.name} ${document.user ?? 'USER'}"`
+    : 'chown on its host'
+  const back = before?.user === undefined ? '' : `, or set user to ${before.user}`
+  const remedy = `, so it may fail to write. Hand them over with ${handOver}${back}`
   return [
     because(
       'STORAGE_KEPT',
-      `changes its user, but the files in its storage keep their owner${remedy}`,
+      `changes its user, but the files in ${keepsData ? 'its storage' : path} keep their owner${remedy}`,
     ),
   ]
 }

@@ -13,6 +13,7 @@ import { applyWork, noteWarnings, renderChanges } from '../../../submit/applying
 import {
   callScheduler,
   describeJob,
+  leaveStorageSetting,
   overwriteSetting,
   roleSetting,
   withConsent,
@@ -113,6 +114,7 @@ export const runCommand = command({
     ...waitSettings,
     ...idSetting,
     ...overwriteSetting,
+    ...leaveStorageSetting,
     generate_name: option.flag(
       'add a random suffix to the name, so that the submission is a job of its own',
     ),
@@ -167,7 +169,8 @@ export const runCommand = command({
       const byRole = new Map(Object.keys(job).map((each) => [roleOfName(each), each]))
       for (const each of byRole.values()) await inputs.send(client, each)
       await sendFiles(client, packed)
-      const consent = { from_command: !isFile, overwrite: options.overwrite }
+      const { overwrite, leave_storage } = options
+      const consent = { from_command: !isFile, overwrite, leave_storage }
       const changes = await applyWork(withConsent(client, consent), { job })
       if (options.print_id) noteWarnings(changes, terminal)
       else if (options.output !== 'json')
