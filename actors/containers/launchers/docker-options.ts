@@ -46,7 +46,12 @@ export function createOptions(
   if (hostname !== undefined && network.value.includes('--network=host'))
     return err('a host name needs a network of the task: set docker.network to BRIDGE')
   if (amountIn(list, 'gpus') > 0) return err('containers of type DOCKER do not get GPUs')
-  const options = [`--name=${dockerNameOf(run)}`, `--volume=${run.sandbox}:${sandboxPath}`]
+  const options = [
+    `--name=${dockerNameOf(run)}`,
+    // As the launcher sets it for other tasks.
+    '--oom-score-adj=1000',
+    `--volume=${run.sandbox}:${sandboxPath}`,
+  ]
   for (const [index, volume] of (container?.volumes ?? []).entries()) {
     const mounted = volumeOption(withSecretFile(volume, index, run), run)
     if (!mounted.ok) return err(`the volume '${volume.container_path}' ${mounted.error}`)
@@ -56,8 +61,6 @@ export function createOptions(
     ...options,
     ...network.value,
     ...limitOptions(list, limits, docker.parameters),
-    // As the launcher sets it for other tasks.
-    '--oom-score-adj=1000',
     ...(hostname === undefined ? [] : [`--hostname=${hostname}`]),
     ...(docker.privileged ? ['--privileged'] : []),
     ...(docker.volume_driver === undefined ? [] : [`--volume-driver=${docker.volume_driver}`]),

@@ -1,7 +1,8 @@
 /**
  * Copies the files that a document sends into its storage, and keeps what tasks have written there.
  * A record in the storage has the digest of each file as it was last sent, so it follows every move
- * and backup. A file that differs from the record is the task's.
+ * and backup. A file that differs from the record is the task's. One that is no longer sent stays,
+ * because the storage may have its only copy.
  *
  * Other tasks may be using the storage, and root must not follow their links. So each name is opened
  * in its open directory, as in walk.ts.
@@ -40,7 +41,9 @@ export function copySentFiles({ volume, subpath = '', sources, owner }: SentFile
   const record = recordIn(tree)
   if (owner !== undefined) tree.claim([...record.keys()], owner)
   const wanted = (path: string) => sent.get(path)?.digest
-  const changed = [...new Set([...record.keys(), ...sent.keys()])]
+  // An old journal would damage the database that replaces its own.
+  const journals = [...record.keys()].filter((path) => sent.has(databaseOf(path)))
+  const changed = [...new Set([...journals, ...sent.keys()])]
     .filter((path) => record.get(path) !== wanted(path))
     .sort()
   if (changed.length === 0) return []
@@ -71,8 +74,12 @@ export function copySentFiles({ volume, subpath = '', sources, owner }: SentFile
 
 /** SQLite may have written only to its journal, which fits no other copy of the database. */
 function withJournals(path: string): string[] {
-  const database = path.replace(/-(?:wal|shm|journal)$/, '')
+  const database = databaseOf(path)
   return [...new Set([path, database, `${database}-wal`, `${database}-journal`])]
+}
+
+function databaseOf(path: string): string {
+  return path.replace(/-(?:wal|shm|journal)$/, '')
 }
 
 function* entriesAt(from: string, to: string): Generator<readonly [string, Sent]> {

@@ -24,7 +24,7 @@ const options = (
   const container = { type: 'DOCKER', docker: { image: 'i', ...docker }, ...more } as const
   return createOptions({ command: {}, container, resources }, run)
 }
-const always = ['--name=meseta-id', '--volume=/w/id:/mnt/mesos/sandbox']
+const always = ['--name=meseta-id', '--oom-score-adj=1000', '--volume=/w/id:/mnt/mesos/sandbox']
 
 test('a container has the network of its host, its sandbox, and limits by its resources', () => {
   const found = options({}, {}, [scalar('cpus', 0.5), scalar('mem', 16)])

@@ -49,20 +49,20 @@ test('what a task has written or deleted stays so at the next start', () => {
 })
 
 test('changes of the source arrive beside the data, and a revert undoes them', () => {
-  const first = {
-    rows: 'sunday',
-    'app.conf': '1',
-    'old/a': 'a',
-    'was-file': 'a',
-    'was-folder/a': 'a',
-  }
-  const next = { rows: 'sunday', 'app.conf': '2', 'was-file/b': 'b', 'was-folder': 'b' }
+  const first = { rows: 'sunday', 'app.conf': '1' }
+  const next = { rows: 'sunday', 'app.conf': '2' }
   const data = { rows: 'monday', 'old/own': 'c' }
   const volume = write(volumeWith(first), data)
   for (const files of [next, first]) {
     assert.equal(send(volume, files), [])
     assert.equal(filesIn(volume), { ...files, ...data })
   }
+})
+
+test('a file that is no longer sent stays, except the journal of a database that is', () => {
+  const volume = volumeWith({ 'uploads/a': 'a', 'app.db': '1', 'app.db-wal': '1', 'was-file': 'a' })
+  assert.equal(send(volume, { 'app.db': '2', 'was-file/b': 'b' }), [])
+  assert.equal(filesIn(volume), { 'uploads/a': 'a', 'app.db': '2', 'was-file/b': 'b' })
 })
 
 test('a file that both have changed keeps its whole directory as the task has left it', () => {
