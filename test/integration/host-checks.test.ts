@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { checkDaemon } from '../../src/host/doctor/daemon.ts'
 import { askDaemon, serveControl } from '../../src/host/files/control.ts'
+import { section } from '../../src/security/broker/tokens.ts'
 import { meseta, Running } from '../support/meseta.ts'
 import { freePorts, patiently, Server } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -47,7 +48,10 @@ async function loneAgent(name: string) {
     JSON.stringify({ name, cluster: 'c', certificate: '', agent: true }),
   )
   writeFileSync(host.path('servers.json'), JSON.stringify({ version: 1, servers }))
-  writeFileSync(host.agentCredentials, '', { mode: 0o600 })
+  const claims = Buffer.from(JSON.stringify({ name: `agent-${name}` })).toString('base64url')
+  writeFileSync(host.agentCredentials, section('NATS USER JWT', `head.${claims}.signature`), {
+    mode: 0o600,
+  })
   return { host, broker: `nats://127.0.0.1:${port + 1}` }
 }
 

@@ -91,7 +91,7 @@ withRoot(
       sidecar: { exporter: { image: dockerArchive({ User: '99:99' }), command } },
       update: { healthy_after: 0 },
     })
-    assert.is(await exec('db', 'touch /data/rows; stat -c %u /data /data/rows'), '1234\n1234\n')
+    assert.is(await exec('db', 'echo a > /data/rows && [ -O /data ] && cat /data/rows'), 'a\n')
   },
 )
 
