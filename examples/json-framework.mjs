@@ -18,8 +18,7 @@ function loginFrom(path) {
 
 const { env } = process
 const servers = (env.MESETA_NATS_URL ?? 'nats://127.0.0.1:4222').split(',')
-// The client takes no token from an address, as in nats://TOKEN@host.
-const token = URL.parse(servers[0])?.username ?? ''
+const token = URL.parse(servers[0])?.username ?? '' // as in nats://TOKEN@host
 const nc = await connect({ servers, token, ...loginFrom(env.MESETA_NATS_CREDENTIALS) })
 const cluster = env.MESETA_CLUSTER ?? 'meseta'
 const json = JSONCodec()

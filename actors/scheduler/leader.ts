@@ -301,6 +301,7 @@ function createState(
     roles,
     restoredMs,
     rules: masterAcls(cx),
+    frameworkUser: args.user,
     defaultUser: args.defaultUser ?? taskUser.name,
     isSingleHost: args.isSingleHost ?? false,
     master: {},

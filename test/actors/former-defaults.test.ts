@@ -78,6 +78,10 @@ test('an upgrade restarts nothing, and doctor lists what keeps a former default'
 test('the unchanged file is refused with both lines, and the one that keeps the value restarts nothing', async () => {
   const { w, task_id } = await upgraded()
   for (const work of [{ service: { db } }, { job: { nightly } }]) {
+    const plan = { type: 'APPLY_WORK', apply_work: { work, plan: true } }
+    const [{ fields, warnings }] = (await w.call(plan)).apply_work.changes
+    assert.not.ok(fields.includes('user'))
+    assert.match(warnings[0], 'does not set user')
     const { error } = await w.call({ type: 'APPLY_WORK', apply_work: { work } })
     assert.match(
       error.message,

@@ -152,7 +152,9 @@ test('JSON and exported documents still have the very same text', slow, async ()
   writeFileSync(file, JSON.stringify({ job: { two: { command: script, env: { A: hostile } } } }))
   await shown('apply', file)
   const { job } = parseToml(await shown('job', 'export', 'two'))
-  assert.equal(JSON.parse(JSON.stringify(job)), { two: { command: script, env: { A: hostile } } })
+  assert.equal(JSON.parse(JSON.stringify(job)), {
+    two: { command: script, env: { A: hostile }, user: 'meseta-task' },
+  })
 })
 
 test('the output of a task passes unchanged', slow, async () => {

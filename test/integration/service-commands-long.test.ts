@@ -63,7 +63,7 @@ update = { healthy_after = "1h", failures = 1 }`)
 
   // The earlier failure is not that of this command.
   await meseta(`service update ${file(await meseta('service export web'))}`)
-  assert.is(await meseta('service export web'), `${good}count = 1\n`)
+  assert.is(await meseta('service export web'), `${good}count = 1\nuser = "meseta-task"\n`)
   assert.match(await meseta('service rebalance web'), 'stays as it is')
 })
 

@@ -26,7 +26,6 @@ import { type Incoming, type Respond, serve } from '../core/requests.ts'
 import { saveWorkload } from '../core/state.ts'
 import { type StoredRecord, storedAs } from '../core/store.ts'
 import { hasTies } from '../data/documents.ts'
-import { refusalOfFormerDefaults } from '../migration/defaults.ts'
 import { KEPT_AFTER_MS } from '../placement/kept-rooms.ts'
 import type { PlacementState } from '../placement/state.ts'
 import { mayLackRoom } from '../placement/update-room.ts'
@@ -46,6 +45,7 @@ import { transferCalls } from './calls/transfers.ts'
 import { mayMeetTeams, refusalOfCapture } from './captures.ts'
 import { withDefaultUsers } from './default-users.ts'
 import { addsPorts } from './foreign-hosts.ts'
+import { checkFormerDefaults } from './former-defaults.ts'
 import type { Answer, Caller, Handlers } from './handlers.ts'
 import {
   answerTo,
@@ -174,8 +174,9 @@ function checkAndDispatch(
   const person = personOf(principal, value)
   const send = audited(resolved.ok ? resolved.value : given, person, respond, state.audit)
   if (!resolved.ok) return void send(resolved)
-  const inTeams = acls && withTeamUsers(resolved.value, acls, defaultRole, principal)
-  const call = withDefaultUsers(inTeams ?? resolved.value, defaultUser)
+  const former = checkFormerDefaults(state, resolved.value)
+  const inTeams = acls && withTeamUsers(former.call, acls, defaultRole, principal)
+  const call = withDefaultUsers(inTeams ?? former.call, defaultUser)
   const decide = () => {
     const denial =
       caller &&
@@ -183,9 +184,7 @@ function checkAndDispatch(
         refusalOfCall(state, caller, call))
     const refusal =
       denial ??
-      (resolved.value.type === 'APPLY_WORK'
-        ? refusalOfFormerDefaults(state, documentsOf(resolved.value))
-        : undefined) ??
+      former.refusal ??
       (acls &&
         (refusalOfSettings(call, acls, defaultRole) ??
           refusalOfCapture(services, acls, call, caller)))

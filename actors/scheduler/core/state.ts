@@ -23,6 +23,8 @@ export interface Core {
   readonly rules: MasterAcls
   /** The user of tasks that do not name one. */
   readonly defaultUser: string
+  /** The user of its framework. */
+  readonly frameworkUser: string
   /** All agents share one file system, whatever their host names. */
   readonly isSingleHost: boolean
   /** When a scheduler first read the records, if they have ever been restored from a backup. */

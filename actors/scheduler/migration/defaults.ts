@@ -8,7 +8,7 @@ import { defaultSurge } from '../../../src/workloads/shared-files.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { eachDocument } from '../../../src/workloads/uses.ts'
 import { digestOf } from '../core/labels.ts'
-import { because, invalid, refusalAbout, withRefusals } from '../core/reasons.ts'
+import { because, invalid, withRefusals } from '../core/reasons.ts'
 import type { Core } from '../core/state.ts'
 import { jobPrefix, servicePrefix, type Workload } from '../core/workload.ts'
 import type { Job } from '../jobs/job.ts'
@@ -105,25 +105,50 @@ export function describeFormerDefaults(workload: Workload): { former_defaults?: 
   return noted.length > 0 ? { former_defaults: noted } : {}
 }
 
-/** @param documents as they were given, before the scheduler has written its defaults into them */
-export function refusalOfFormerDefaults(
+/**
+ * The noted fields that documents lack.
+ * @param documents as they were given, before the scheduler has written its defaults into them
+ */
+export function lackingFormerDefaults(
   { workloads, defaultUser }: Core,
   documents: WorkloadDocuments,
-): Failure | undefined {
-  const refusals = eachDocument(documents).flatMap(({ kind, name, document }): Finding[] => {
+): Finding[] {
+  return eachDocument(documents).flatMap(({ kind, name, document }): Finding[] => {
     const workload = workloads.get((kind === 'job' ? jobPrefix : servicePrefix) + name)
     if (workload?.document.former_defaults === undefined) return []
     const stored = storedDocumentOf(workload)
     return notedIn(workload)
       .filter(({ isLacking }) => isLacking(document, stored, { defaultUser }))
-      .flatMap(({ field, lines }) => {
+      .map(({ field, lines }) => {
         const { keep, take } = lines(stored)
         const message = `does not set ${field}, whose default has changed since it was applied. Add one of these:\n  to keep it as it is:      ${keep}\n  to take the new default:  ${take}`
-        return refusalAbout({ kind, name }, because('FORMER_DEFAULT', message), field)
+        return { ...because('FORMER_DEFAULT', message), kind, name, field }
       })
   })
-  if (refusals.length === 0) return undefined
+}
+
+export function refusalOfLacking(lacking: readonly Finding[]): Failure | undefined {
+  if (lacking.length === 0) return undefined
+  const refusals = lacking.map((each) => ({
+    ...each,
+    message: `${each.kind}.${each.name} ${each.message}`,
+  }))
   // The catalogue would cut a long list short.
   const message = refusals.map((each) => each.message).join('\n')
   return withRefusals({ ...invalid(message), message }, refusals)
+}
+
+/** For a plan, which shows what else a file changes before its author has chosen. */
+export function withFormerDefaults(
+  { frameworkUser: user }: Core,
+  documents: WorkloadDocuments,
+  lacking: readonly Finding[],
+): WorkloadDocuments {
+  const kept = { service: { ...documents.service }, job: { ...documents.job } }
+  for (const { kind = 'service', name = '', field } of lacking) {
+    const all: Record<string, Document> = kept[kind]
+    const given = all[name] as Document
+    all[name] = formerDefaults.find((each) => each.field === field)?.keep(given, { user }) ?? given
+  }
+  return kept
 }

@@ -30,6 +30,7 @@ import { serviceChanges, serviceRefusals } from '../../services/updates/changes.
 import type { SchedulerState } from '../../state.ts'
 import { maySee } from '../access.ts'
 import { ownerRefusals, ownerWarnings } from '../file-owners.ts'
+import { formerDefaultWarnings } from '../former-defaults.ts'
 import type { Handlers } from '../handlers.ts'
 import { answerIn, recordAnswer } from '../idempotency.ts'
 import { documentsOf } from '../namespaces.ts'
@@ -73,6 +74,7 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
     if (refusals[0] !== undefined)
       return answer.refused(withRefusals(invalid(refusals[0].message), refusals))
     const warnings = [
+      ...formerDefaultWarnings(call),
       ...warningsAbout(state, documents, all),
       ...(plan ? updateWarnings(state.placement, documents, all) : []),
       ...writers,
