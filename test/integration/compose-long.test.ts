@@ -264,7 +264,7 @@ onHost(
     const service = Object.fromEntries(
       Object.entries(commands).map(([name, command]) => [
         name,
-        { command, storage: 16, restart: 'on-failure' },
+        { command, user: 'root', storage: 16, restart: 'on-failure' },
       ]),
     )
     await hosts.all[0].write('/srv/diary/storage.json', JSON.stringify({ service }))

@@ -51,10 +51,8 @@ export function takeWorkDirectory(options: WorkDirectoryOptions, env: Environmen
 
 function choose(options: WorkDirectoryOptions, env: Environment): WorkDirectory {
   const { cluster, work_dir: named, temporary, once, reset } = options
-  if (temporary && named !== '')
-    throw usage('--temporary: keeps nothing, so it cannot be combined with --work-dir')
   const lasting = resolve(named || join(upDirectory(env), cluster))
-  const isTemporary = temporary || (once && named === '')
+  const isTemporary = (temporary || once) && named === ''
   if (isTemporary && !(reset && existsSync(lasting))) return temporaryDirectory()
   const path = create(lasting, named !== '')
   lock(path)

@@ -86,6 +86,7 @@ const own = {
   work_dir: option.text(
     'directory for all data (default: ~/.local/state/meseta/up/CLUSTER; for root, /var/lib/meseta-up/CLUSTER)',
     'DIR',
+    { overrides: ['temporary'] },
   ),
   temporary: option.flag('use a temporary work directory, and delete it at the end'),
   reset: option.flag('first delete all data in the work directory, including storage and secrets'),
