@@ -80,7 +80,7 @@ test('the unchanged file is refused with both lines, and the one that keeps the 
   for (const work of [{ service: { db } }, { job: { nightly } }]) {
     const plan = { type: 'APPLY_WORK', apply_work: { work, plan: true } }
     const [{ fields, warnings }] = (await w.call(plan)).apply_work.changes
-    assert.not.ok(fields.includes('user'))
+    assert.equal(fields, [])
     assert.match(warnings[0], 'does not set user')
     const { error } = await w.call({ type: 'APPLY_WORK', apply_work: { work } })
     assert.match(

@@ -5,6 +5,7 @@
 
 import { defined } from '../../../../src/base/defined.ts'
 import { mapValues } from '../../../../src/base/map-values.ts'
+import type { Budget } from '../../../../src/workloads/budget.ts'
 import { differences } from '../../../../src/workloads/differences.ts'
 import {
   type Digests,
@@ -66,7 +67,10 @@ export function applyDocument(
     return { service: { ...created, failures: {}, members: [] }, change: 'create', fields: [] }
   }
   const service = { ...present }
-  const fields = differences(documentOf(present), { ...content.settings, ...template })
+  const fields = differences(withSurgeInEffect(documentOf(present)), {
+    ...content.settings,
+    ...template,
+  })
   if (fields.length === 0) return { service, change: 'none', fields }
   const current = versionOf(present) as Version
   // Instances that already have the template are kept.
@@ -111,6 +115,12 @@ export function restart(service: Service, nowMs: number, author?: string, digest
   })
   putInEffect(service, document, count)
   moveTo(service, number, nowMs, true)
+}
+
+/** As the same file reads today. */
+function withSurgeInEffect(stored: ServiceDocument): ServiceDocument {
+  const { ignores_surge, ...update }: ServiceDocument['update'] & Budget = stored.update
+  return ignores_surge ? { ...stored, update: { ...update, surge: 0 } } : stored
 }
 
 function stamp(nowMs: number, author: string | undefined) {
