@@ -180,7 +180,7 @@ const ofServices = (bytes: number): Document[] => [
 const ofJobs = (bytes: number): Document[] => [
   { cpus: 1e9, count: 100_000, parallelism: MOST, retries: 100, keep: 1000, time_limit: FOREVER },
   { count: 10_000, together: true },
-  { backup: 'none' },
+  { backup: { data: 'none' } },
   { count: 100_000, each: `meseta:${'0'.repeat(64)}/list` },
   {
     cpus: 1e9,
