@@ -60,6 +60,7 @@ async function work(host: Host): Promise<void> {
 /** Nothing in these is stored for a user, and tasks or other programs need them. */
 const needed = [
   /\/bin\/meseta$/, // the command of tasks
+  /\/bin\/meseta\.brokers$/, // where tasks find the brokers
   /\/names\/configs\/[^/]+$|\/meseta-up[^/]*\/(?:[^/]+\/)?hosts$/, // their resolv.conf and hosts
   /^\/etc\/meseta\/config\.toml$/, // the operator's settings
   /^\/var\/lib\/cni\//, // the addresses that the plugins of CNI note for all their users
