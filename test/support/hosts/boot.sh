@@ -37,7 +37,7 @@ if $new; then
   # because programs on the PATH may be there. To an overlay, the device 0:0 is a deleted file.
   for path in /etc/fstab /etc/hostname /etc/hosts /etc/machine-id /etc/resolv.conf /etc/meseta \
     /etc/systemd/system /lib/systemd/system/*.wants /lib/systemd/system-generators \
-    /home /opt/meseta /opt/node /root /tmp /var/tmp /var/log /var/lib/meseta; do
+    /home /opt/meseta /opt/node /root /tmp /var/tmp /var/log /var/lib/meseta /var/lib/meseta-up; do
     directory=$state/disk/files$(realpath "$(dirname "$path")")
     mkdir -p "$directory"
     mknod "$directory/$(basename "$path")" c 0 0
