@@ -12,6 +12,7 @@ import Type, { type Static } from 'typebox'
 import { member, validator } from './family.ts'
 import { list } from './paging.ts'
 import { Double, named, Uint32 } from './schema.ts'
+import { NetworkPolicy, PolicyPort } from './v1/network-policy.ts'
 
 const port = Type.Integer({ minimum: 1, maximum: 65_535 })
 
@@ -42,6 +43,18 @@ const nameTask = Type.Object({
 export interface NameTask extends Static<typeof nameTask> {}
 export const NameTask = named<NameTask>('Work.NameTask', nameTask)
 
+const nameEndpoint = Type.Object({
+  task_id: Type.String(),
+  /** Of its host. */
+  address: Type.String(),
+  /** In a network of its own, once the task has reported it. Only its host reaches this address. */
+  inner_address: Type.Optional(Type.String()),
+  ports: Type.Array(PolicyPort),
+})
+/** A task of a service with a policy, from its launch on. It has all declared ports, also those without a number. */
+export interface NameEndpoint extends Static<typeof nameEndpoint> {}
+export const NameEndpoint = named<NameEndpoint>('Work.NameEndpoint', nameEndpoint)
+
 const nameEntry = Type.Object({
   service: Type.String(),
   /** Number of the instance. Absent: the entry is about the service as a whole. */
@@ -54,6 +67,12 @@ const nameEntry = Type.Object({
   targets: Type.Optional(Type.Array(NameTarget)),
   /** Of an instance. */
   tasks: Type.Optional(Type.Array(NameTask)),
+  /** Of a service in a team or a Compose project. It replaces the policy with which its tasks were launched. */
+  policy: Type.Optional(NetworkPolicy),
+  /** Of a service with a policy. */
+  team: Type.Optional(Type.String()),
+  /** Of an instance of a service with a policy. */
+  endpoints: Type.Optional(Type.Array(NameEndpoint)),
   /** The entry is about a host that may reach private ports. Its `service` is `@` and this address. */
   host: Type.Optional(Type.String()),
 })
@@ -70,7 +89,7 @@ const nameTable = Type.Object({
   revision: Type.String(),
   /** The roles whose tasks use the services without a role in their names. */
   default_roles: Type.Array(Type.String()),
-  /** Empty as long as no port is private, and clients can reach none by name. */
+  /** Empty as long as no port is private or has a policy, and clients can reach none by name. */
   entries: Type.Array(NameEntry),
 })
 export type NameTable = Static<typeof nameTable>
@@ -105,6 +124,31 @@ export const NamesChanged = member(
   },
 )
 export type NamesDifference = Static<typeof NamesChanged.body>['names_changed']
+
+/** How long a refused connection counts as recent. */
+export const REFUSALS_KEPT_SECONDS = 600
+export const REFUSALS_MAX = 1000
+
+export const ReportRefusals = member(
+  'REPORT_REFUSALS',
+  'An agent tells which connections its host has refused lately. It expects no answer, and repeats them for a new leader.',
+  {
+    report_refusals: Type.Object({
+      refusals: Type.Array(
+        Type.Object({
+          /** The full name of the service whose port was closed. */
+          service: Type.String(),
+          /** The role of the sender's project, or else its team. */
+          from: Type.String({ maxLength: 256 }),
+          /** Since the last one. */
+          age_seconds: Double,
+        }),
+        { maxItems: REFUSALS_MAX },
+      ),
+    }),
+  },
+)
+export type Refusal = Static<typeof ReportRefusals.body>['report_refusals']['refusals'][number]
 
 export const validateNamesCall = validator([GetNames], { noun: 'call' })
 export const validateNamesEvent = validator([NamesChanged], { noun: 'event' })

@@ -3,6 +3,7 @@ import Type, { type Static } from 'typebox'
 import { named, saturatesAt, Uint32 } from '../schema.ts'
 import { ContainerNames } from './container-names.ts'
 import { ContainerId } from './ids.ts'
+import { ContainerPolicy } from './network-policy.ts'
 import { Image, ImageDigest, Labels, Parameter, Volume } from './resources.ts'
 
 export const NetworkProtocol = Type.Enum(['IPv4', 'IPv6'], { default: 'IPv4' })
@@ -213,6 +214,8 @@ const containerInfo = Type.Object({
   hostname: Type.Optional(Type.String()),
   /** Meseta only: its names, and how it resolves others. */
   names: Type.Optional(ContainerNames),
+  /** Meseta only: which tasks may connect to it, and the Compose project as which it connects. */
+  network_policy: Type.Optional(ContainerPolicy),
   docker: Type.Optional(DockerInfo),
   mesos: Type.Optional(Type.Object({ image: Type.Optional(Image) })),
   network_infos: Type.Optional(Type.Array(NetworkInfo)),

@@ -112,6 +112,14 @@ export const containerFields: Classification<ContainerInfo> = {
     dns: free,
     dns_search: free,
   },
+  // The task's role gives its team, and a service counts only in that role.
+  network_policy: {
+    project: { networks: free, internal: free },
+    open: free,
+    reachable_from: free,
+    service: free,
+    ports: { protocol: free, host_port: needs('offer'), container_port: free, published: free },
+  },
   tty_info: { window_size: { rows: free, columns: free } },
   stdin: free,
   stop_signal: free,
