@@ -30,3 +30,4 @@ export {
 } from './run-tasks.ts'
 export { type SchedulerCallbacks, type SchedulerOptions, scheduler } from './scheduler.ts'
 export { connectState, type StateClient, type StateConnectOptions } from './state.ts'
+export type { Command, TaskOptions, Uri } from './task-info.ts'

@@ -1,24 +1,47 @@
 /** The needs of a framework's next tasks, in the author's and in the master's format. */
 import { inspect } from 'node:util'
-import type { AttributeConstraint, Request as Document } from '../../protocol/v1/framework.ts'
+import type { Request as Document } from '../../protocol/v1/framework.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
-import type { Request } from './placement.ts'
+import { toMillis } from '../resources/scalar.ts'
+import { type AgentChoice, checkAgentChoice, constraintsOf } from './agent-choice.ts'
+
+/** The request of a task. `mem` and `disk` are in MB. */
+export interface Request {
+  readonly cpus: number
+  readonly mem: number
+  readonly disk?: number
+  /** Number of whole devices. Only frameworks with the capability GPU_RESOURCES are offered any. */
+  readonly gpus?: number
+  /** Prefers revocable resources, for which the task may be killed at any time. */
+  readonly revocable?: boolean
+  /** Persistent volumes that the task uses. */
+  readonly volumes?: readonly VolumeRequest[]
+  /** Ports in the task's own network (`container.network_infos`). */
+  readonly publish?: readonly PortRequest[]
+}
+
+/** A port of the host that is mapped to one of the task. */
+export interface PortRequest {
+  /** Default: any offered port. */
+  readonly host?: number
+  readonly container: number
+  /** Default: `tcp`. */
+  readonly protocol?: string
+}
+
+export interface VolumeRequest {
+  readonly id: string
+  /** Path below the task's sandbox. Default: the volume's own path. */
+  readonly path?: string
+  readonly readOnly?: boolean
+}
 
 /** Tasks of one kind. */
-export interface Need extends Request {
+export interface Need extends Request, AgentChoice {
   /** Their number. Default: as many as fit. */
   readonly count?: number
   /** Number of ports that each of them needs. Default 0. */
   readonly ports?: number
-  /**
-   * Only agents with these attributes. Values are patterns, and `host` is the host name: `{ rack:
-   * 'r7' }`.
-   */
-  readonly on?: Readonly<Record<string, string>>
-  /** No agents with an attribute that matches one of its patterns: `{ host: ['db.*'] }`. */
-  readonly notOn?: Readonly<Record<string, readonly string[]>>
-  /** Only on this agent. */
-  readonly agentId?: string
   /** They are useful only if all run at the same time. */
   readonly together?: boolean
   // Programs often pass their own jobs as needs, so these names must not be common ones.
@@ -32,8 +55,6 @@ export interface Need extends Request {
   readonly roomSelfOrdered?: boolean
   /** They are instances of a service. The master believes this only of the cluster's own scheduler. */
   readonly roomForService?: boolean
-  /** Default: each role of the framework. */
-  readonly role?: string
 }
 
 /** A need that no agent can ever satisfy. */
@@ -43,18 +64,32 @@ export interface Unsatisfiable {
   readonly reason: string
 }
 
+const AMOUNTS = [
+  ['cpus', 'a number'],
+  ['mem', 'a number of MB'],
+  ['disk', 'a number of MB'],
+  ['gpus', 'a whole number'],
+  ['ports', 'a whole number'],
+] as const
+
 /** A count below 1 is allowed, because a difference may give it. @throws TypeError */
-export function checkNeed(need: Need, roles: readonly string[]): void {
-  const { cpus, mem, disk = 0, gpus = 0, ports = 0, count = 1, role } = need
-  for (const [name, value] of Object.entries({ cpus, mem, disk, gpus, ports })) {
-    if (Number.isFinite(value) && value >= 0) continue
-    const unit = name === 'mem' || name === 'disk' ? ' of MB' : ''
-    throw new TypeError(`the ${name} of a need must be a number${unit}, not ${inspect(value)}`)
+export function checkNeed(need: Need, roles?: readonly string[]): void {
+  const { count = 1, role, volumes = [], publish = [] } = need
+  let isEmpty = volumes.length + publish.length === 0
+  for (const [name, kind] of AMOUNTS) {
+    const isOptional = name !== 'cpus' && name !== 'mem'
+    const value = isOptional && need[name] === undefined ? 0 : need[name]!
+    const isNumber = kind === 'a whole number' ? Number.isInteger : Number.isFinite
+    if (!isNumber(value) || value < 0)
+      throw new TypeError(`the ${name} of a need must be ${kind} from 0 up, not ${inspect(value)}`)
+    isEmpty &&= toMillis(value) === 0
   }
+  if (isEmpty) throw new TypeError('a need must ask for at least 0.001 of a resource')
   if (!Number.isInteger(count))
     throw new TypeError(`the count of a need must be a whole number, not ${inspect(count)}`)
-  if (role !== undefined && !roles.includes(role))
+  if (role !== undefined && roles?.includes(role) === false)
     throw new TypeError(`the role of a need must be one of ${roles.join(', ')}, not ${role}`)
+  checkAgentChoice(need)
 }
 
 /** What a need asks for, in a form that is cheap to compare. */
@@ -89,14 +124,9 @@ export function sameDemands(these: readonly Demand[], those: readonly Demand[]):
 }
 
 export function documentOf(need: Need): Document {
-  const { count, on = {}, notOn = {}, agentId, together, role } = need
+  const { count, agentId, together, role } = need
   const { roomPerAgent, roomPriority, neverPreempts, roomSelfOrdered, roomForService } = need
-  const constraints = [
-    ...Object.entries(on).map(([name, regex]) => constraintOf(name, { text_matches: { regex } })),
-    ...Object.entries(notOn).flatMap(([name, patterns]) =>
-      patterns.map((regex) => constraintOf(name, { text_not_matches: { regex } })),
-    ),
-  ]
+  const constraints = constraintsOf(need)
   return {
     resources: resourcesOf(need),
     ...(count !== undefined && { count }),
@@ -139,14 +169,4 @@ function hostPortsOf({ publish = [] }: Need): number[] {
 
 function scalar(name: string, value: number) {
   return { name, type: 'SCALAR' as const, scalar: { value } }
-}
-
-function constraintOf(
-  name: string,
-  predicate: AttributeConstraint['predicate'],
-): AttributeConstraint {
-  return {
-    selector: name === 'host' ? { pseudoattribute_type: 'HOSTNAME' } : { attribute_name: name },
-    predicate,
-  }
 }

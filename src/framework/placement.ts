@@ -3,40 +3,15 @@
 import type { PortMapping } from '../../protocol/v1/container.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
+import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { defined } from '../base/defined.ts'
-import { inRanges, toMillis } from '../resources/index.ts'
+import { attributesToV0, inRanges, toMillis } from '../resources/index.ts'
 import { serviceReservation } from '../resources/service-storage.ts'
+import { mismatches } from './agent-choice.ts'
+import { checkNeed, type Need, type Request } from './needs.ts'
+import { type Command, type TaskOptions, taskOf } from './task-info.ts'
 
-/** The request of a task. `mem` and `disk` are in MB. */
-export interface Request {
-  readonly cpus: number
-  readonly mem: number
-  readonly disk?: number
-  /** Number of whole devices. Only frameworks with the capability GPU_RESOURCES are offered any. */
-  readonly gpus?: number
-  /** Prefers revocable resources, for which the task may be killed at any time. */
-  readonly revocable?: boolean
-  /** Persistent volumes that the task uses. */
-  readonly volumes?: readonly VolumeRequest[]
-  /** Ports in the task's own network (`container.network_infos`). */
-  readonly publish?: readonly PortRequest[]
-}
-
-/** A port of the host that is mapped to one of the task. */
-export interface PortRequest {
-  /** Default: any offered port. */
-  readonly host?: number
-  readonly container: number
-  /** Default: `tcp`. */
-  readonly protocol?: string
-}
-
-export interface VolumeRequest {
-  readonly id: string
-  /** Path below the task's sandbox. Default: the volume's own path. */
-  readonly path?: string
-  readonly readOnly?: boolean
-}
+export type { PortRequest, Request, VolumeRequest } from './needs.ts'
 
 const NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const
 type Name = (typeof NAMES)[number]
@@ -82,17 +57,35 @@ export class Room {
     for (const resource of [...others, ...ofServices]) {
       const { disk, revocable } = resource
       const name = NAMES.find((each) => each === resource.name)
+      const isFirst = isReserved(resource) && !ofServices.includes(resource)
       if (disk?.persistence !== undefined) this.#volumes.set(disk.persistence.id, resource)
-      else if (resource.name === 'ports') this.#ports.push(resource)
-      else if (name !== undefined && disk === undefined) {
+      else if (resource.name === 'ports') {
+        if (isFirst) this.#ports.unshift(resource)
+        else this.#ports.push(resource)
+      } else if (name !== undefined && disk === undefined) {
         const piece = { resource, left: toMillis(resource.scalar?.value ?? 0) }
         const stock = (revocable === undefined ? this.#own : this.#lent)[name]
         stock.left += piece.left
-        const isFirst = isReserved(resource) && !ofServices.includes(resource)
         if (revocable === undefined && isFirst) stock.pieces.unshift(piece)
         else stock.pieces.push(piece)
       }
     }
+  }
+
+  /** The agent's attributes. Ranges are texts, as in `[1-5]`. Of two with one name, the first counts. */
+  get attributes(): Record<string, string | number> {
+    return attributesToV0((this.#offer.attributes ?? []).toReversed())
+  }
+
+  /** The remaining amount of a resource that any task may use, or the number of remaining ports. */
+  left(name: string): number {
+    if (name === 'ports') return this.#freePorts().reduce((count) => count + 1, 0)
+    const known = NAMES.find((each) => each === name)
+    if (known !== undefined) return this.#own[known].left / 1000
+    const millis = (this.#offer.resources ?? [])
+      .filter((each) => each.name === name && each.revocable === undefined)
+      .reduce((sum, { scalar }) => sum + toMillis(scalar?.value ?? 0), 0)
+    return millis / 1000
   }
 
   /** A copy, to try whether several tasks fit before any is placed. */
@@ -107,10 +100,16 @@ export class Room {
     return copy
   }
 
-  /** Names of missing or insufficient resources. Empty: the request fits. */
-  lacks(request: Request): string[] {
+  /** Whether the rest has room for a task, on an agent that suits it. @throws TypeError for a wrong need */
+  fits(need: Need): boolean {
+    checkNeed(need)
+    return this.lacks(need).length === 0
+  }
+
+  /** Names of missing or insufficient resources, and of attributes that do not match. Empty: it fits. */
+  lacks(request: Need): string[] {
     // Called for every offer and task, where most of the time is spent.
-    const missing: string[] = []
+    const missing = mismatches(this.#offer, request)
     for (const name of NAMES)
       if (toMillis(request[name] ?? 0) > this.#stock(request, name).left) missing.push(name)
     for (const { id } of request.volumes ?? [])
@@ -118,7 +117,8 @@ export class Room {
     for (const [index, port] of this.#chosen(request).entries())
       if (port === undefined) {
         const host = request.publish?.[index]?.host
-        missing.push(host === undefined ? 'ports' : `port ${host}`)
+        const name = host === undefined ? 'ports' : `port ${host}`
+        if (!missing.includes(name)) missing.push(name)
       }
     return missing
   }
@@ -131,15 +131,16 @@ export class Room {
     )
   }
 
-  #chosen({ publish: ports = [] }: Request): (number | undefined)[] {
-    if (ports.length === 0) return []
-    const chosen = new Set(ports.map(({ host }) => host))
-    return ports.map(({ host }) => {
-      if (host !== undefined) return this.#portsWith(host) && host
-      const port = this.#freePort(chosen)
-      if (port !== undefined) chosen.add(port)
-      return port
-    })
+  /** The ports of `publish`, and then the others. A port that is missing is undefined. */
+  #chosen({ publish = [], ports = 0 }: Need): (number | undefined)[] {
+    if (publish.length === 0 && !(ports > 0)) return []
+    const named = new Set(publish.map(({ host }) => host))
+    const free = this.#freePorts().filter((port) => !named.has(port))
+    const published = publish.map(({ host }) =>
+      host === undefined ? free.next().value : this.#portsWith(host) && host,
+    )
+    const others = ports > 0 ? free.take(ports).toArray() : []
+    return [...published, ...others, ...(others.length < ports ? [undefined] : [])]
   }
 
   #portsWith(port: number): Resource | undefined {
@@ -147,16 +148,32 @@ export class Room {
     return this.#ports.find(({ ranges }) => inRanges(ranges?.range ?? [], port))
   }
 
-  #freePort(chosen: ReadonlySet<number | undefined>): number | undefined {
+  *#freePorts(): Generator<number, undefined> {
     for (const { ranges } of this.#ports)
       for (const { begin, end } of ranges?.range ?? [])
-        for (let port = begin; port <= end; port++)
-          if (!chosen.has(port) && !this.#takenPorts.has(port)) return port
-    return undefined
+        for (let port = begin; port <= end; port++) if (!this.#takenPorts.has(port)) yield port
+  }
+
+  /**
+   * Takes the resources for a task, and returns its TaskInfo. The ports of `need.ports` are in the
+   * variables PORT0, PORT1 and so on.
+   * @throws RangeError unless it fits, and TypeError for a wrong need or an unknown option
+   * @example
+   * room.task({ cpus: 1, mem: 512 }, ['./train'], { uris: ['https://example.org/train.tgz'] })
+   */
+  task(need: Need, command: Command, options: TaskOptions = {}): TaskInfo {
+    if (!this.fits(need))
+      throw new RangeError(
+        `the need does not fit into the offer of ${this.#offer.hostname}, which lacks ${this.lacks(need).join(', ')}`,
+      )
+    const ports = this.#chosen(need).slice(need.publish?.length) as number[]
+    const place = { agentId: this.#offer.agent_id.value, ports, mappings: this.mappings(need) }
+    const task = taskOf(place, command, options)
+    return { resources: this.take(need), ...task }
   }
 
   /** Takes a request out of the room, as far as it fits: ask `lacks` first. Returns the task's resources. */
-  take(request: Request): Resource[] {
+  take(request: Need): Resource[] {
     const resources: Resource[] = []
     for (const name of NAMES) {
       let wanted = toMillis(request[name] ?? 0)

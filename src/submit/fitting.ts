@@ -2,10 +2,11 @@
 
 import type { QuotaConfig } from '../../protocol/v1/index.ts'
 import type { WorkTask } from '../../protocol/work/index.ts'
+import { attributePattern } from '../resources/attribute-pattern.ts'
 import { inRanges, isInSubtree, portRanges } from '../resources/index.ts'
 import { amountsOf, amountText } from '../terminal/amounts.ts'
 import { minimumAvailable } from '../workloads/budget.ts'
-import { attributeOf, attributePattern } from '../workloads/fit/attributes.ts'
+import { attributeOf } from '../workloads/fit/attributes.ts'
 import { featuresOf, missingFeature } from '../workloads/fit/features.ts'
 import { type AgentDescription, needsOf, Vacancy } from '../workloads/fit/vacancy.ts'
 import { hostPorts } from '../workloads/network.ts'

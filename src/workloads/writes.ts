@@ -5,7 +5,7 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { roleOfName, shortName } from '../../protocol/work/names.ts'
-import { attributePattern } from './fit/attributes.ts'
+import { attributePattern } from '../resources/attribute-pattern.ts'
 import { partsOf } from './parts.ts'
 import type { JobDocument, ServiceDocument } from './spec.ts'
 import { namedMounts } from './storage.ts'

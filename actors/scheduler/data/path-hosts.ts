@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { GetAgent } from '../../../protocol/operator/index.ts'
 import type { Offer } from '../../../protocol/v1/index.ts'
-import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
+import { attributePattern } from '../../../src/resources/attribute-pattern.ts'
 import { isBelow } from '../../../src/workloads/task-files.ts'
 import { pathsOf } from '../../../src/workloads/uses.ts'
 import { ask } from '../core/requests.ts'

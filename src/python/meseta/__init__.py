@@ -2,7 +2,18 @@
 
 from ._driver import Driver, Scheduler
 from ._messages import Document, MesetaError
-from ._offers import Need, Offer
+from ._needs import Need, Port, Volume
+from ._offers import Offer
 from ._tasks import Status
 
-__all__ = ["Document", "Driver", "MesetaError", "Need", "Offer", "Scheduler", "Status"]
+__all__ = [
+    "Document",
+    "Driver",
+    "MesetaError",
+    "Need",
+    "Offer",
+    "Port",
+    "Scheduler",
+    "Status",
+    "Volume",
+]

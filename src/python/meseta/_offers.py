@@ -1,74 +1,35 @@
-"""Offers, and what tasks need of them. Amounts are kept in thousandths, so that sums are exact."""
+"""Offers, and placing tasks on them."""
 
 import itertools
-import math
 import re
-import uuid
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from ._messages import Document
+from ._needs import SCALARS, Volume, millis
+from ._needs import Need as Need
+from ._needs import request_for as request_for
+from ._patterns import matches, value_of
+from ._task_info import Command, Uri, check_fields, command_of, new_task_id, with_ports
 
-SCALARS = ("cpus", "mem", "disk", "gpus")
 RANGE_OFFERS_MAX = 1000
 DECLINE_PARTS_MAX = 5000
-
-
-@dataclass(frozen=True, kw_only=True)
-class Need:
-    """What one task needs. `mem` and `disk` are in MB, and `ports` is their number."""
-
-    cpus: float
-    mem: float
-    disk: float = 0
-    gpus: int = 0
-    ports: int = 0
-    on: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """Only agents whose attributes match these patterns. `host` stands for the host name."""
-
-    def __post_init__(self) -> None:
-        for name in (*SCALARS, "ports"):
-            value = getattr(self, name)
-            kinds = int if name in ("gpus", "ports") else (int, float)
-            if not isinstance(value, kinds) or not 0 <= value < math.inf:
-                kind = "a whole number" if kinds is int else "a number"
-                raise ValueError(f"the {name} of a need must be {kind} from 0 up, not {value!r}")
-        if all(_millis(getattr(self, name)) == 0 for name in SCALARS):
-            raise ValueError("a need must ask for at least 0.001 of a resource")
-
-
-def request_for(need: Need, count: int) -> Document:
-    amounts = {name: getattr(need, name) for name in (*SCALARS, "ports")}
-    resources = [
-        {"name": name, "type": "SCALAR", "scalar": {"value": value}}
-        for name, value in amounts.items()
-        if value > 0
-    ]
-    constraints = [
-        {
-            "selector": {"pseudoattribute_type": "HOSTNAME"}
-            if name == "host"
-            else {"attribute_name": name},
-            "predicate": {"text_matches": {"regex": pattern}},
-        }
-        for name, pattern in need.on.items()
-    ]
-    return {"resources": resources, "count": count, "attribute_constraints": constraints}
+SERVICE_INSTANCE = re.compile(r".+-\d+-[0-9a-f]{8}")
 
 
 class Offer:
     """Resources of one agent. `take` and `task` subtract from them."""
 
-    __slots__ = ("_agent", "_allocation", "_pieces", "_ports_taken", "id")
+    __slots__ = ("_agent", "_allocation", "_stock", "id")
 
     def __init__(self, offer_id: str, agent: Document, allocation: Document) -> None:
         self.id = offer_id
         # Compact offers share these parts.
         self._agent = agent
         self._allocation = allocation
-        self._pieces: dict[str, list[_Piece]] | None = None
-        self._ports_taken = 0
+        self._stock: _Stock | None = None
 
     def __repr__(self) -> str:
         amounts = " ".join(f"{name}={self.left(name):g}" for name in SCALARS)
@@ -84,12 +45,11 @@ class Offer:
 
     @property
     def attributes(self) -> dict[str, str | float]:
-        """The agent's attributes that are texts or numbers."""
-        return {
-            each["name"]: value["value"]
-            for each in self._agent.get("attributes", ())
-            if (value := each.get("text") or each.get("scalar"))
-        }
+        """Ranges are texts, as in `[1-5]`. Of two attributes with one name, the first counts."""
+        attributes: dict[str, str | float] = {}
+        for each in self._agent.get("attributes", ()):
+            attributes.setdefault(each["name"], value_of(each))
+        return attributes
 
     @property
     def document(self) -> Document:
@@ -97,115 +57,208 @@ class Offer:
         return {**self._agent, **self._allocation, "id": {"value": self.id}}
 
     def left(self, name: str) -> float:
-        """The remaining amount of a resource, or the number of remaining ports."""
+        """The remaining amount that any task may use, or the number of remaining ports."""
         if name == "ports":
-            return sum(1 for _ in self._free_ports())
-        return self._millis_left(name) / 1000
+            return sum(1 for _ in self._rest.free_ports())
+        return _total(self._rest.own[name]) / 1000
 
     def fits(self, need: Need) -> bool:
+        """Whether the rest has room for a task, on an agent that suits it."""
+        return not self.lacks(need)
+
+    def lacks(self, need: Need) -> list[str]:
+        """The names of missing or insufficient resources, and of attributes that do not match."""
+        if not isinstance(need, Need):
+            raise TypeError(f"expected a Need, not {need!r}")
+        rest, missing = self._rest, self._mismatches(need)
         for name in SCALARS:
-            if (value := getattr(need, name)) and _millis(value) > self._millis_left(name):
-                return False
-        if need.ports and len(list(itertools.islice(self._free_ports(), need.ports))) < need.ports:
-            return False
-        return all(self._matches(name, pattern) for name, pattern in need.on.items())
+            if (value := getattr(need, name)) and millis(value) > _total(rest.pieces(need, name)):
+                missing.append(name)
+        missing += (f"volume {each.id}" for each in need.volumes if each.id not in rest.volumes)
+        for at, port in enumerate(rest.chosen_ports(need)):
+            host = need.publish[at].host if at < len(need.publish) else None
+            if port is None and (name := f"port {host}" if host else "ports") not in missing:
+                missing.append(name)
+        return missing
 
     def take(self, need: Need) -> list[Document]:
         """Returns the resources for one task. Raises ValueError unless it fits."""
-        if not self.fits(need):
-            raise ValueError(f"{need} does not fit into {self}")
-        taken = []
-        for name in SCALARS:
-            wanted = _millis(getattr(need, name))
-            for piece in self._pieces_of(name):
-                if amount := min(wanted, piece.left):
-                    wanted -= amount
-                    piece.left -= amount
-                    taken.append({**piece.resource, "scalar": {"value": amount / 1000}})
-        for resource, port in list(itertools.islice(self._free_ports(), need.ports)):
-            taken.append({**resource, "ranges": {"range": [{"begin": port, "end": port}]}})
-        self._ports_taken += need.ports
-        return taken
+        if missing := self.lacks(need):
+            where = f"the offer of {self.hostname}, which lacks {', '.join(missing)}"
+            raise ValueError(f"the need does not fit into {where}")
+        taken, role = self._rest.take(need), self._role
+        return [each | {"allocation_info": {"role": role}} for each in taken] if role else taken
 
     def task(
         self,
         need: Need,
-        command: str | Sequence[str],
+        command: Command,
         *,
         name: str = "task",
         task_id: str | None = None,
         env: Mapping[str, str] | None = None,
+        uris: Uri | Iterable[Uri] | None = None,
+        user: str | None = None,
         **fields: Any,
     ) -> Document:
         """Takes resources, and returns a TaskInfo with them and with any further `fields`.
 
         A text runs in a shell, and a list without one. The ports are in PORT0, PORT1 and so on.
+        The agent first fetches `uris` into the sandbox, and unpacks archives.
         """
+        check_fields(fields)
         resources = self.take(need)
         ports = [each["ranges"]["range"][0]["begin"] for each in resources if "ranges" in each]
-        variables = {**{f"PORT{at}": str(port) for at, port in enumerate(ports)}, **(env or {})}
-        info: Document = (
-            {"value": command}
-            if isinstance(command, str)
-            else {"shell": False, "value": command[0], "arguments": list(command)}
-        )
-        if variables:
-            listed = [{"name": key, "value": value} for key, value in variables.items()]
-            info["environment"] = {"variables": listed}
+        if need.publish and "container" in fields:
+            mappings = [
+                {"host_port": port, "container_port": each.container}
+                | ({"protocol": each.protocol} if each.protocol else {})
+                for each, port in zip(need.publish, ports, strict=False)
+            ]
+            fields["container"] = with_ports(fields["container"], mappings)
+        variables = {f"PORT{at}": str(port) for at, port in enumerate(ports[len(need.publish) :])}
         return {
             "name": name,
-            "task_id": {"value": f"{name}-{uuid.uuid4().hex[:16]}" if task_id is None else task_id},
+            "task_id": {"value": new_task_id(name) if task_id is None else task_id},
             "agent_id": {"value": self.agent_id},
             "resources": resources,
-            "command": info,
+            "command": command_of(command, env={**variables, **(env or {})}, uris=uris, user=user),
             **fields,
         }
 
-    def _matches(self, name: str, pattern: str) -> bool:
-        value = self.hostname if name == "host" else self.attributes.get(name)
-        text = f"{value:g}" if isinstance(value, (int, float)) else value
-        return text is not None and re.fullmatch(pattern, text) is not None
+    def _mismatches(self, need: Need) -> list[str]:
+        """The master compares only attributes that are texts, so each offer is judged again."""
+        missing = []
+        if need.agent_id is not None and need.agent_id != self.agent_id:
+            missing.append(f"agent {need.agent_id}")
+        if need.role is not None and self._role not in (None, need.role):
+            missing.append(f"role {need.role}")
+        for condition in need._conditions:
+            name = condition.name
+            value = self.hostname if name == "host" else self.attributes.get(name)
+            if (value is not None and matches(condition.regex, value)) != condition.must_match:
+                missing.append(f"attribute {name}")
+        return missing
 
-    def _millis_left(self, name: str) -> int:
-        return sum(piece.left for piece in self._pieces_of(name))
+    @property
+    def _role(self) -> str | None:
+        role: str | None = self._allocation.get("allocation_info", {}).get("role")
+        return role
 
-    def _pieces_of(self, name: str) -> Sequence[_Piece]:
-        if self._pieces is None:
-            self._pieces = {}
-            for resource in sorted(self._allocation.get("resources", ()), key=_order_of_use):
-                # Volumes and revocable resources are not for just any task.
-                if "disk" not in resource and "revocable" not in resource:
-                    left = _millis(resource.get("scalar", {}).get("value", 0))
-                    self._pieces.setdefault(resource["name"], []).append(_Piece(resource, left))
-        return self._pieces.get(name, ())
-
-    def _free_ports(self) -> Iterator[tuple[Document, int]]:
-        ports = (
-            (piece.resource, port)
-            for piece in self._pieces_of("ports")
-            for each in piece.resource["ranges"].get("range", ())
-            for port in range(each["begin"], each["end"] + 1)
-        )
-        return itertools.islice(ports, self._ports_taken, None)
+    @property
+    def _rest(self) -> _Stock:
+        # Most offers are declined unread.
+        if self._stock is None:
+            self._stock = _Stock(self._allocation.get("resources", ()))
+        return self._stock
 
 
 @dataclass(slots=True)
 class _Piece:
     resource: Document
     left: int
+    """In thousandths."""
 
 
-def _millis(amount: float) -> int:
-    return math.floor(amount * 1000 + 0.5)
+class _Stock:
+    """The remaining resources of an offer, in the order of their use."""
+
+    def __init__(self, resources: Iterable[Document]) -> None:
+        self.own: defaultdict[str, list[_Piece]] = defaultdict(list)
+        self.volumes: dict[str, Document] = {}
+        self._lent: defaultdict[str, list[_Piece]] = defaultdict(list)
+        self._taken_ports: set[int] = set()
+        # The reservations of services come last, because the rules may forbid them.
+        for resource in sorted(resources, key=_is_of_service):
+            piece = _Piece(resource, millis(resource.get("scalar", {}).get("value", 0)))
+            if "disk" in resource:
+                if persistence := resource["disk"].get("persistence"):
+                    self.volumes[persistence["id"]] = resource
+            elif "revocable" in resource:
+                self._lent[resource["name"]].append(piece)
+            elif _is_reserved(resource) and not _is_of_service(resource):
+                self.own[resource["name"]].insert(0, piece)
+            else:
+                self.own[resource["name"]].append(piece)
+
+    def pieces(self, need: Need, name: str) -> list[_Piece]:
+        """A task has either revocable or non-revocable resources of a name, never both."""
+        is_lent = need.revocable and _total(self._lent[name]) >= millis(getattr(need, name))
+        return self._lent[name] if is_lent else self.own[name]
+
+    def free_ports(self) -> Iterator[int]:
+        for piece in self.own["ports"]:
+            for ports in _ranges_of(piece.resource):
+                yield from (port for port in ports if port not in self._taken_ports)
+
+    def chosen_ports(self, need: Need) -> list[int | None]:
+        """The ports of `publish`, and then the others. A port that is missing is None."""
+        if not need.ports and not need.publish:
+            return []
+        hosts = [each.host for each in need.publish]
+        free = (port for port in self.free_ports() if port not in hosts)
+        published = [
+            next(free, None) if host is None else (host if self._ports_with(host) else None)
+            for host in hosts
+        ]
+        others = list(itertools.islice(free, need.ports))
+        return [*published, *others, *([None] if len(others) < need.ports else [])]
+
+    def take(self, need: Need) -> list[Document]:
+        taken = []
+        for name in SCALARS:
+            wanted = millis(getattr(need, name))
+            for piece in self.pieces(need, name):
+                if amount := min(wanted, piece.left):
+                    wanted -= amount
+                    piece.left -= amount
+                    taken.append({**piece.resource, "scalar": {"value": amount / 1000}})
+        for port in self.chosen_ports(need):
+            if port is not None and (resource := self._ports_with(port)):
+                self._taken_ports.add(port)
+                taken.append({**resource, "ranges": {"range": [{"begin": port, "end": port}]}})
+        for volume in need.volumes:
+            if resource := self.volumes.get(volume.id):
+                if "shared" not in resource:
+                    del self.volumes[volume.id]
+                taken.append(_seen_as(resource, volume))
+        return taken
+
+    def _ports_with(self, port: int) -> Document | None:
+        offered = () if port in self._taken_ports else self.own["ports"]
+        resources = (piece.resource for piece in offered)
+        return next((r for r in resources if any(port in each for each in _ranges_of(r))), None)
 
 
-def _order_of_use(resource: Document) -> int:
-    """The role's reservations come first. Those of services come last: rules may forbid them."""
-    reservations = resource.get("reservations") or [resource.get("reservation", {})]
-    labels = reservations[-1].get("labels", {}).get("labels", ())
-    if any(label["key"] == "instance" for label in labels):
-        return 2
-    return 0 if "reservations" in resource or resource.get("role", "*") != "*" else 1
+def _total(pieces: Iterable[_Piece]) -> int:
+    return sum(piece.left for piece in pieces)
+
+
+def _ranges_of(resource: Document) -> list[range]:
+    ranges = resource.get("ranges", {}).get("range", ())
+    return [range(each["begin"], each["end"] + 1) for each in ranges]
+
+
+def _is_reserved(resource: Document) -> bool:
+    return bool(resource.get("reservations")) or resource.get("role", "*") != "*"
+
+
+def _is_of_service(resource: Document) -> bool:
+    return any(
+        label["key"] == "instance" and SERVICE_INSTANCE.fullmatch(label.get("value", ""))
+        for reservation in resource.get("reservations") or [resource.get("reservation", {})]
+        for label in reservation.get("labels", {}).get("labels", ())
+    )
+
+
+def _seen_as(resource: Document, volume: Volume) -> Document:
+    if volume.path is None and not volume.read_only:
+        return resource
+    own = resource["disk"].get("volume", {})
+    mode = "RO" if volume.read_only else own.get("mode", "RW")
+    path = own.get("container_path", "") if volume.path is None else volume.path
+    mount = {"mode": mode, "container_path": path}
+    return {**resource, "disk": {**resource["disk"], "volume": mount}}
 
 
 class OfferReader:

@@ -1,8 +1,7 @@
 /** Matches the attributes of agents against `place` of a document, and against `--attribute`. */
-import { ok, type Result } from '../../../protocol/result.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
-import { compilePattern, literalPattern, type Pattern } from '../../base/input/regex.ts'
-import { equalAttributes, formatValue, parseAttributes, parseValue } from '../../resources/index.ts'
+import { literalPattern } from '../../base/input/regex.ts'
+import { equalAttributes, formatValue, parseAttributes } from '../../resources/index.ts'
 
 type Described = Pick<AgentInfo, 'hostname' | 'attributes' | 'domain'>
 
@@ -22,18 +21,6 @@ export function attributeOf(
 /** The values of these attributes, by which the tasks on an agent are counted. */
 export function placesOf(names: readonly string[], agent: Described): Record<string, string> {
   return Object.fromEntries(names.map((name) => [name, attributeOf(agent, name) ?? '']))
-}
-
-/**
- * An agent's `version:1.10` is a number, as in Mesos, and its text is `1.1`. So a number also matches
- * in that form, whether or not its point is escaped.
- */
-export function attributePattern(source: string): Result<Pattern, string> {
-  const compiled = compilePattern(source)
-  const parsed = parseValue(source.replace('\\.', '.'))
-  if (!compiled.ok || !parsed.ok || parsed.value.type !== 'SCALAR') return compiled
-  const number = formatValue(parsed.value)
-  return ok((text) => text === number || compiled.value(text))
 }
 
 /** Whether an attribute matches `wanted`, in the notation of `--attributes`: `site:Bad Homburg`. */

@@ -1,8 +1,8 @@
 /** The field `place` of a document: where tasks may run. Pure. */
 
 import type { Pattern } from '../../base/input/regex.ts'
+import { attributePattern } from '../../resources/attribute-pattern.ts'
 import type { Place } from '../spec.ts'
-import { attributePattern } from './attributes.ts'
 
 /** A place for a task. */
 interface Candidate {

@@ -1,9 +1,10 @@
 /** Values of documents stay as they were typed. */
+
+import { attributePattern } from '../../../src/resources/attribute-pattern.ts'
 import { referencesOf } from '../../../src/submit/tasks/secrets.ts'
 import { variablesOf } from '../../../src/submit/variables.ts'
 import { type Field, readAs } from '../../../src/workloads/fields.ts'
 import { readFile } from '../../../src/workloads/files.ts'
-import { attributePattern } from '../../../src/workloads/fit/attributes.ts'
 import { taskGroup } from '../../../src/workloads/group.ts'
 import { importDocuments } from '../../../src/workloads/import/index.ts'
 import { work } from '../../../src/workloads/spec.ts'

@@ -1,0 +1,143 @@
+"""What tasks need, in the author's and in the master's format."""
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from ._messages import Document
+from ._patterns import Pattern, regex_of
+
+SCALARS = ("cpus", "mem", "disk", "gpus")
+KINDS = {
+    "cpus": "a number",
+    "mem": "a number of MB",
+    "disk": "a number of MB",
+    "gpus": "a whole number",
+    "ports": "a whole number",
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Volume:
+    """A persistent volume that a task uses."""
+
+    id: str
+    path: str | None = None
+    """Below the task's sandbox. By default, the volume's own path."""
+    read_only: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Port:
+    """A port of the host that is mapped to one in the task's own network."""
+
+    container: int
+    host: int | None = None
+    """By default, any offered port."""
+    protocol: str | None = None
+
+
+@dataclass(frozen=True)
+class Condition:
+    name: str
+    regex: str
+    must_match: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class Need:
+    """What one task needs. `mem` and `disk` are in MB, and `ports` is their number."""
+
+    cpus: float
+    mem: float
+    disk: float = 0
+    gpus: int = 0
+    ports: int = 0
+    revocable: bool = False
+    """Prefers revocable resources, for which the task may be killed at any time."""
+    volumes: Sequence[Volume] = ()
+    publish: Sequence[Port] = ()
+    on: Mapping[str, Pattern] = field(default_factory=dict, compare=False)
+    """Only agents whose attributes match these patterns. `host` stands for the host name."""
+    not_on: Mapping[str, Pattern | Sequence[Pattern]] = field(default_factory=dict, compare=False)
+    """No agents with an attribute that matches one of its patterns."""
+    agent_id: str | None = None
+    role: str | None = None
+    """By default, each role of the framework."""
+    _conditions: tuple[Condition, ...] = field(init=False, repr=False)
+
+    def __post_init__(self) -> None:
+        for name, kind in KINDS.items():
+            value = getattr(self, name)
+            is_number = isinstance(value, int | float) and not isinstance(value, bool)
+            if not is_number or not 0 <= value < math.inf or ("whole" in kind and value % 1):
+                raise ValueError(f"the {name} of a need must be {kind} from 0 up, not {value!r}")
+        for name, part in (("volumes", Volume), ("publish", Port)):
+            parts = getattr(self, name)
+            if not isinstance(parts, Sequence) or not all(isinstance(p, part) for p in parts):
+                raise ValueError(f"the {name} of a need must be a list of {part.__name__}")
+            object.__setattr__(self, name, tuple(parts))
+        if not any([self.volumes, self.publish, *(millis(getattr(self, name)) for name in KINDS)]):
+            raise ValueError("a need must ask for at least 0.001 of a resource")
+        if not isinstance(self.agent_id, str | None):
+            raise ValueError(f"the agent_id of a need must be a text, not {self.agent_id!r}")
+        object.__setattr__(self, "ports", int(self.ports))
+        object.__setattr__(self, "_conditions", _conditions_of(self))
+
+
+def _conditions_of(need: Need) -> tuple[Condition, ...]:
+    for name in ("on", "not_on"):
+        if not isinstance(given := getattr(need, name), Mapping):
+            raise ValueError(f"the {name} of a need must map attributes to patterns, not {given!r}")
+    wanted = [(name, pattern, True) for name, pattern in sorted(need.on.items())]
+    unwanted = [
+        (name, pattern, False)
+        for name, patterns in sorted(need.not_on.items())
+        for pattern in (patterns if isinstance(patterns, list | tuple) else [patterns])
+    ]
+    return tuple(
+        Condition(name, regex_of(name, pattern), must_match)
+        for name, pattern, must_match in wanted + unwanted
+    )
+
+
+def millis(amount: float) -> int:
+    """Amounts are compared and added in thousandths, so that sums are exact."""
+    return math.floor(amount * 1000 + 0.5)
+
+
+def request_for(need: Need, count: int | None) -> Document:
+    request: Document = {"resources": _resources_of(need)}
+    if count is not None:
+        request["count"] = count
+    if need._conditions:
+        request["attribute_constraints"] = [_constraint_of(each) for each in need._conditions]
+    if need.agent_id is not None:
+        request["agent_id"] = {"value": need.agent_id}
+    if need.role is not None:
+        request["role"] = need.role
+    return request
+
+
+def _resources_of(need: Need) -> list[Document]:
+    lent: Document = {"revocable": {}} if need.revocable else {}
+    resources = [_scalar(name, value) | lent for name in SCALARS if (value := getattr(need, name))]
+    hosts = [port.host for port in need.publish if port.host is not None]
+    if others := need.ports + len(need.publish) - len(hosts):
+        resources.append(_scalar("ports", others))
+    for port in hosts:
+        ranges = {"range": [{"begin": port, "end": port}]}
+        resources.append({"name": "ports", "type": "RANGES", "ranges": ranges})
+    for volume in need.volumes:
+        resources.append(_scalar("disk", 0) | {"disk": {"persistence": {"id": volume.id}}})
+    return resources
+
+
+def _scalar(name: str, value: float) -> Document:
+    return {"name": name, "type": "SCALAR", "scalar": {"value": value}}
+
+
+def _constraint_of(condition: Condition) -> Document:
+    name, test = condition.name, "text_matches" if condition.must_match else "text_not_matches"
+    selector = {"pseudoattribute_type": "HOSTNAME"} if name == "host" else {"attribute_name": name}
+    return {"selector": selector, "predicate": {test: {"regex": condition.regex}}}
