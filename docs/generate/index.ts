@@ -10,6 +10,7 @@ import { stringify } from 'yaml'
 import { errorPage } from '../../protocol/errors.ts'
 import { asyncApiDocument } from './asyncapi.ts'
 import { commandPages } from './command-page.ts'
+import { sdkPage } from './sdk-page.ts'
 import { statechartPage } from './statechart-page.ts'
 
 /** Simple tools read it too, so it has no anchors, no folded lines, and its text is JSON. */
@@ -33,6 +34,7 @@ export async function pages(): Promise<Page[]> {
     { path: 'asyncapi.yaml', content: stringify(asyncApiDocument(), yamlOptions) },
     ...(await commandPages()).map((page) => ({ ...page, path: `reference/${page.path}` })),
     { path: 'reference/errors.md', content: errorPage() },
+    { path: 'reference/sdk-behaviour.md', content: sdkPage() },
     { path: 'internals/statecharts.md', content: statechartPage() },
   ]
 }

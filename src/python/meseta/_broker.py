@@ -47,6 +47,12 @@ class Broker:
         self._outbox: asyncio.Queue[tuple[bytes, str]] = asyncio.Queue()
         self._closed = asyncio.Event()
         self._was_admitted = False
+        self._max_payload = 1_048_576
+
+    @property
+    def max_payload(self) -> int:
+        """The most bytes that a call may have, according to the last broker."""
+        return self._max_payload
 
     async def connect(self) -> None:
         """Gives up soon, because a first failure usually means wrong settings."""
@@ -155,6 +161,7 @@ class Broker:
         self._servers.extend({url.geturl() for url in client.discovered_servers} - known)
         self._outbox = asyncio.Queue()
         self._was_admitted = True
+        self._max_payload = client.max_payload
 
     async def _choose_id(self) -> str:
         """A framework's login allows only its name. Only the broker knows the kind of a login."""
