@@ -69,8 +69,12 @@ const nameEntry = Type.Object({
   tasks: Type.Optional(Type.Array(NameTask)),
   /** Of a service in a team or a Compose project. It replaces the policy with which its tasks were launched. */
   policy: Type.Optional(NetworkPolicy),
-  /** Of a service with a policy. */
+  /** Of a service with a policy, or of the entry `@team NAME`, which each team has. */
   team: Type.Optional(Type.String()),
+  /** Of such an entry: the id of the team's own user, if it has one. */
+  uid: Type.Optional(Uint32),
+  /** Of the entry `@addresses IP`: all addresses of that host. Its ports are closed at each of them. */
+  host_addresses: Type.Optional(Type.Array(Type.String())),
   /** Of an instance of a service with a policy. */
   endpoints: Type.Optional(Type.Array(NameEndpoint)),
   /** The entry is about a host that may reach private ports. Its `service` is `@` and this address. */
@@ -131,9 +135,11 @@ export const REFUSALS_MAX = 1000
 
 export const ReportRefusals = member(
   'REPORT_REFUSALS',
-  'An agent tells which connections its host has refused lately. It expects no answer, and repeats them for a new leader.',
+  'An agent tells which connections its host has refused lately, and which addresses it has. It expects no answer, and repeats this every 30 s.',
   {
     report_refusals: Type.Object({
+      /** The address of its endpoints, and then the others at which hosts may reach them. */
+      host_addresses: Type.Optional(Type.Array(Type.String({ maxLength: 45 }), { maxItems: 64 })),
       refusals: Type.Array(
         Type.Object({
           /** The full name of the service whose port was closed. */
@@ -150,5 +156,5 @@ export const ReportRefusals = member(
 )
 export type Refusal = Static<typeof ReportRefusals.body>['report_refusals']['refusals'][number]
 
-export const validateNamesCall = validator([GetNames], { noun: 'call' })
+export const validateNamesCall = validator([GetNames, ReportRefusals], { noun: 'call' })
 export const validateNamesEvent = validator([NamesChanged], { noun: 'event' })

@@ -74,15 +74,17 @@ export function teamLimits({ confinement, limits = {}, resources: list }: Contai
   }
 }
 
-/** A mapped or private port is taken from the host, so it must be one of the task's own. */
+/** A mapped, private or closed port is taken from the host, so it must be one of the task's own. */
 export function mappedPortProblem(
   container: ContainerInfo | undefined,
   list: readonly Resource[],
 ): string | undefined {
   const ranges = portRanges(list)
-  const foreign = (container?.network_infos ?? [])
-    .flatMap(({ port_mappings = [], private_ports = [] }) => [...port_mappings, ...private_ports])
-    .find(({ host_port }) => !inRanges(ranges, host_port))
+  const mapped = (container?.network_infos ?? []).flatMap(
+    ({ port_mappings = [], private_ports = [] }) => [...port_mappings, ...private_ports],
+  )
+  const closed = container?.network_policy?.ports ?? []
+  const foreign = [...mapped, ...closed].find(({ host_port }) => !inRanges(ranges, host_port))
   return foreign && `the host port ${foreign.host_port} is not among the ports of the task`
 }
 

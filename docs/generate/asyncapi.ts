@@ -12,7 +12,7 @@ import { clusterEvents } from '../../protocol/events.ts'
 import { executorCalls, executorEvents } from '../../protocol/executor.ts'
 import { Leader } from '../../protocol/leader.ts'
 import type { Message } from '../../protocol/message.ts'
-import { GetNames, NamesChanged } from '../../protocol/names.ts'
+import { GetNames, NamesChanged, ReportRefusals } from '../../protocol/names.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator/index.ts'
 import { workEvents } from '../../protocol/routes.ts'
 import {
@@ -176,9 +176,10 @@ function channels(): Channel[] {
     {
       name: 'workNames',
       address: of.workNames,
-      description: 'Requests of agents for the names of services.',
+      description:
+        'Requests of agents for the names of services, and their reports of refused connections.',
       action: 'receive',
-      messages: [GetNames],
+      messages: [GetNames, ReportRefusals],
     },
     {
       name: 'namesEvent',

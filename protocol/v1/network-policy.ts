@@ -8,9 +8,11 @@ const networkPolicy = Type.Object({
   /** Set for the containers of a Compose project. Their role is the project. */
   project: Type.Optional(
     Type.Object({
-      /** The external networks that they join. */
+      /** The networks that they join, and that are external or have a `name`. */
       networks: Type.Optional(Type.Array(Type.String())),
-      /** All their networks are internal. */
+      /** Their other networks, by the names under which other projects may join them: `shop_default`. */
+      own_networks: Type.Optional(Type.Array(Type.String())),
+      /** All their networks are internal, so they reach nothing outside the cluster. */
       internal: Type.Optional(Type.Boolean()),
     }),
   ),

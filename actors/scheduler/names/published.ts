@@ -61,6 +61,7 @@ export class PublishedNames {
     serve(cx, subjects(cx.cluster).workNames, ({ value, format, respond }) => {
       const call = validateNamesCall(value)
       if (!call.ok) return respond(call)
+      if (call.value.type === 'REPORT_REFUSALS') return
       if ('page_token' in call.value) return respond(continueList(lists, call.value, format, cx))
       if (spentMs > cx.monotonic() + BURST_MS) return respond(err(busy))
       const { type, bucket_digests: theirs } = call.value

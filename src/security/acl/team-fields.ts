@@ -114,7 +114,7 @@ export const containerFields: Classification<ContainerInfo> = {
   },
   // The task's role gives its team, and a service counts only in that role.
   network_policy: {
-    project: { networks: free, internal: free },
+    project: { networks: free, own_networks: free, internal: free },
     open: free,
     reachable_from: free,
     service: free,
