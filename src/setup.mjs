@@ -111,7 +111,9 @@ function installForContainers() {
     ...(find('zstd') ? [] : ['zstd']),
     ...(find('nft') ? [] : ['nftables']),
     ...(find('conntrack') ? [] : ['conntrack']),
-    ...(isProgram('/usr/lib/cni/bridge') ? [] : ['containernetworking-plugins', 'iptables']),
+    ...(find('iptables') ? [] : ['iptables']),
+    ...(find('ip') ? [] : ['iproute2']),
+    ...(isProgram('/usr/lib/cni/bridge') ? [] : ['containernetworking-plugins']),
   ]
   if (packages.length > 0) installPackage(...packages)
 }
