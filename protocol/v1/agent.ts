@@ -54,6 +54,7 @@ export const agentFeatures = {
   image_digests: 'digests of images, and logins for registries that come with a task',
   device_rules: 'MKNOD and read-only devices in an image',
   task_user: 'the user meseta-task',
+  private_ports: 'private ports',
 } as const
 
 /** The features that an offer lists if its agent has them. Frameworks look for them there. */
@@ -69,6 +70,7 @@ const declaredFeatures: readonly string[] = [
   'seccomp',
   'image_digests',
   'task_user',
+  'private_ports',
 ] satisfies Array<keyof typeof agentFeatures>
 
 /** What an agent says of the features that an option switches on. */

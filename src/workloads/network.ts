@@ -32,7 +32,7 @@ const mapping = table({
   service: optional(integer(1, 65_535)),
   /** Default: tcp. */
   protocol: optional(oneOf('tcp', 'udp')),
-  /** Only the tasks and hosts of the cluster may reach it. */
+  /** Only the tasks and hosts of the cluster may reach it. Default: see `portsPrivateByDefault`. */
   private: optional(flag()),
 })
 
@@ -96,6 +96,10 @@ export function ownPorts(
   return mapValues(taken, (number, name) => targetOf(ports[name]) ?? number)
 }
 
+export function asTable(port: Port = 0): Exclude<Port, number> {
+  return typeof port === 'number' ? ({ host: port } as Exclude<Port, number>) : port
+}
+
 function targetOf(port: Port | undefined): number | undefined {
   return typeof port === 'object' ? port.to : undefined
 }
@@ -104,12 +108,34 @@ export function protocolOf(port: Port | undefined): 'tcp' | 'udp' {
   return (typeof port === 'object' ? port.protocol : undefined) ?? 'tcp'
 }
 
-export function isPrivate(port: Port | undefined): boolean {
-  return typeof port === 'object' && port.private === true
+/**
+ * The names of the free ports that are forwarded to a network of the task, and do not say `private`.
+ * The host's firewall does not see them as input, so they must not be open unless somebody asks.
+ */
+export function portsPrivateByDefault(given: Networked): string[] {
+  if (networkOf(given) === undefined) return []
+  return Object.entries(mapValues(given.ports, asTable)).flatMap(([name, port]) =>
+    port.host === 0 && port.private === undefined ? name : [],
+  )
 }
 
-export function hasPrivatePort({ ports = {} }: Partial<Networked>): boolean {
-  return Object.values(ports).some(isPrivate)
+/** Its ports, with this value of `private` in place of the default. */
+export function withPrivacy(given: Networked, isPrivate: boolean): Ports {
+  const names = portsPrivateByDefault(given)
+  return mapValues(given.ports, (port, name) =>
+    names.includes(name) ? { ...asTable(port), private: isPrivate } : port,
+  )
+}
+
+/** The names of the ports that only the cluster reaches. */
+export function privatePorts(given: Networked): string[] {
+  return Object.entries(withPrivacy(given, true)).flatMap(([name, port]) =>
+    typeof port === 'object' && port.private ? name : [],
+  )
+}
+
+export function hasPrivatePort({ net, all_ports, ports = {} }: Partial<Networked>): boolean {
+  return privatePorts({ net, all_ports, ports }).length > 0
 }
 
 export function tcpPortNames(ports: Ports): string[] {

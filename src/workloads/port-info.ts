@@ -1,7 +1,7 @@
 /** Converts the ports that a task has got to parts of its `TaskInfo`: its network, its health check and its variables. */
 import type { NetworkInfo } from '../../protocol/v1/container.ts'
 import type { CommandInfo, HealthCheck } from '../../protocol/v1/index.ts'
-import { isPrivate, networkOf, ownPorts, protocolOf } from './network.ts'
+import { networkOf, ownPorts, privatePorts, protocolOf } from './network.ts'
 import type { HealthDocument, Template } from './spec.ts'
 import { commandOf } from './task-info.ts'
 
@@ -10,8 +10,9 @@ type TakenPorts = Readonly<Record<string, number>>
 
 export function networkInfo(template: Template, ports: TakenPorts): NetworkInfo | undefined {
   const name = networkOf(template)
+  const privateNames = privatePorts(template)
   const private_ports = Object.entries(ports)
-    .filter(([port]) => isPrivate(template.ports[port]))
+    .filter(([port]) => privateNames.includes(port))
     .map(([port, host_port]) => ({ host_port, protocol: protocolOf(template.ports[port]) }))
   const closed = private_ports.length > 0 ? { private_ports } : undefined
   if (name === undefined) return closed && { name: 'host', ...closed }

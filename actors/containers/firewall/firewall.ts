@@ -59,6 +59,10 @@ export class Firewall implements HostFirewall {
     this.#owner = `meseta_${shortDigest(settings.directory)}`
   }
 
+  get hasPrivatePorts(): boolean {
+    return this.#needs.values().some(({ privatePorts }) => privatePorts.length > 0)
+  }
+
   admit(addresses: readonly string[]): void {
     // The scheduler does not know them yet.
     if (addresses.length === 0) return

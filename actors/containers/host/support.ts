@@ -53,6 +53,8 @@ export interface HostFirewall {
    * @param joined a container whose plugins have just made their rules
    */
   update(joined?: ContainerPaths): Promise<void>
+  /** As of the last update. */
+  readonly hasPrivatePorts: boolean
   /** Lets these hosts reach private ports. */
   admit(addresses: readonly string[]): void
 }

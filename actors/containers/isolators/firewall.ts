@@ -13,12 +13,12 @@ interface FirewallConfig extends Pick<Needs, 'privatePorts' | 'plugins' | 'isClo
 export const firewall: Isolator<FirewallConfig> = {
   name: 'firewall',
   isFileless: true,
-  plan({ container }, { firewall, names, missing, networks }) {
+  plan({ container }, { firewall, missing, networks }) {
     const infos = container?.network_infos ?? []
     const privatePorts = infos.flatMap(({ private_ports = [] }) => private_ports)
-    // With the names, an agent learns which hosts belong to the cluster.
-    if (privatePorts.length > 0 && (firewall === undefined || names === undefined))
-      return err(`a port is private, and ${featureRefusal('names', missing) ?? 'cannot be closed'}`)
+    const refusal = featureRefusal('private_ports', missing)
+    if (privatePorts.length > 0 && (firewall === undefined || refusal !== undefined))
+      return err(`a port is private, and ${refusal ?? 'cannot be closed'}`)
     const usesPlugins =
       container?.type === 'MESOS' &&
       infos.some(({ name = 'host' }) => !['host', 'none'].includes(name))

@@ -1,7 +1,9 @@
 /** Turns definitions of apps into documents for the scheduler. */
 
 import { isDeepStrictEqual } from 'node:util'
+import { mapValues } from '../../../src/base/map-values.ts'
 import { secretUses } from '../../../src/workloads/import/marathon/index.ts'
+import { asTable, type Ports } from '../../../src/workloads/network.ts'
 import { type App, documentOf, type Service, stampOf } from './app-definition.ts'
 import { validationError } from './validate-body.ts'
 
@@ -46,6 +48,8 @@ export function mergedDocument(
   )
   if (merged.secrets !== document.secrets)
     merged.secrets = { ...Object.fromEntries(others), ...(after.secrets as object) }
+  if (merged.ports !== document.ports)
+    merged.ports = withPrivacyOf(document.ports, before.ports as Ports, after.ports as Ports)
   // A script that changes the image may not know that the service has data.
   merged.storage ??= document.storage
   // The app's `cmd` or `args` may stand for both fields.
@@ -55,6 +59,16 @@ export function mergedDocument(
     ? { ...policy, ...(after.update as object | undefined) }
     : document.update
   return merged
+}
+
+/** A free port stays as private as it is, unless a label of the app has decided that, or does so now. */
+function withPrivacyOf(stored: Ports, before: Ports = {}, after: Ports = {}): Ports {
+  return mapValues(after, (port, name) => {
+    const kept = asTable(stored[name]).private
+    const isLabelled = asTable(before[name]).private !== undefined
+    if (kept === undefined || isLabelled || asTable(port).host) return port
+    return { ...asTable(port), private: asTable(port).private ?? kept }
+  })
 }
 
 /** Fields that replace each other. */

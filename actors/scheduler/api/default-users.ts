@@ -32,7 +32,14 @@ function userForParts({ image, user }: Table = {}): string | undefined {
 }
 
 export function withUsers(call: WorkCall, choose: Choice): WorkCall {
-  const complete = (document: unknown, name: string) => withUser(document, name, choose)
+  return mapDocuments(call, (document, name) => withUser(document, name, choose))
+}
+
+/** Changes each document of a service or job that a call brings. */
+export function mapDocuments(
+  call: WorkCall,
+  complete: (document: unknown, name: string) => unknown,
+): WorkCall {
   if (call.type === 'START_JOB' && call.start_job.document !== undefined) {
     const document = complete(call.start_job.document, call.start_job.name) as Table
     return { ...call, start_job: { ...call.start_job, document } }

@@ -43,6 +43,7 @@ import { serviceCalls } from './calls/services.ts'
 import { storageCalls } from './calls/storage.ts'
 import { transferCalls } from './calls/transfers.ts'
 import { mayMeetTeams, refusalOfCapture } from './captures.ts'
+import { withPrivatePorts } from './default-ports.ts'
 import { withDefaultUsers } from './default-users.ts'
 import { addsPorts } from './foreign-hosts.ts'
 import { checkFormerDefaults } from './former-defaults.ts'
@@ -176,7 +177,7 @@ function checkAndDispatch(
   if (!resolved.ok) return void send(resolved)
   const former = checkFormerDefaults(state, resolved.value)
   const inTeams = acls && withTeamUsers(former.call, acls, defaultRole, principal)
-  const call = withDefaultUsers(inTeams ?? former.call, defaultUser)
+  const call = withPrivatePorts(withDefaultUsers(inTeams ?? former.call, defaultUser))
   const decide = () => {
     const denial =
       caller &&

@@ -18,9 +18,10 @@ import { documentOf, settingsOf, templateOf } from '../services/updates/versions
 import { ServiceWorkload } from '../services/workload.ts'
 import { composeRestart } from './compose-restart.ts'
 import type { Defaults, Document, FormerDefault } from './former-default.ts'
+import { openPorts } from './open-ports.ts'
 import { formerUser } from './users.ts'
 
-const formerDefaults: readonly FormerDefault[] = [composeRestart, formerUser]
+const formerDefaults: readonly FormerDefault[] = [composeRestart, formerUser, openPorts]
 
 interface Kept<D> {
   readonly document: D

@@ -161,11 +161,16 @@ function taskFields(options: Options, words: readonly string[]): object {
   }
 }
 
-/** `--publish 31080:80` becomes the port `tcp-31080-80`. */
+/** `--publish 31080:80` becomes the port `tcp-31080-80`. A published port is open, even if it is any free one. */
 function portFields(options: Options): Ports {
   const published = portsOf(options).map(({ host, container, protocol = 'tcp' }) => [
     [protocol, host, container].filter(Boolean).join('-'),
-    { host: host ?? 0, to: container, ...(protocol === 'udp' && { protocol }) },
+    {
+      host: host ?? 0,
+      to: container,
+      ...(protocol === 'udp' && { protocol }),
+      ...(host === undefined && { private: false }),
+    },
   ])
   return Object.fromEntries([...options.port.map((name) => [name, 0]), ...published])
 }

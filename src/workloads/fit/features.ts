@@ -79,8 +79,8 @@ function findFeatures(template: Template | JobDocument): Feature[] {
     limits: limitsOf(task),
   }))
   const ofInstance = wantedAmong({
-    // With the names, an agent learns which hosts belong to the cluster.
-    names: hasPrivatePort(template) || template.all_ports === true,
+    private_ports: hasPrivatePort(template),
+    names: template.all_ports === true,
     container_names: hasContainerNames(template),
     start_interval: tasks.some(({ health }) => health?.start_interval !== undefined),
     ready_file: needsReadyFile(template),
@@ -102,11 +102,11 @@ export function missingFeature(
   { features = [] }: Pick<AgentInfo, 'features'>,
   needed: readonly Feature[],
 ): string | undefined {
-  for (const feature of needed) {
+  const listed = features.map(({ name }) => name)
+  for (const feature of asListed(listed, needed)) {
     const missing = features.find(({ name }) => name === feature)?.missing
     if (missing !== undefined) return `${agentFeatures[feature]}: ${missing}`
   }
-  const listed = features.map(({ name }) => name)
   if (lacksTaskUser(listed, needed))
     return `${agentFeatures.task_user}: upgrade the agent, or give the document a user`
   return undefined
@@ -117,11 +117,20 @@ export function missingInOffer(
   offer: Partial<Record<'missing_features' | 'declared_features', readonly string[]>>,
   needed: readonly Feature[],
 ): string | undefined {
-  const missing = needed.find((feature) => offer.missing_features?.includes(feature))
+  const { missing_features = [], declared_features = [] } = offer
+  const missing = asListed([...missing_features, ...declared_features], needed).find((feature) =>
+    missing_features.includes(feature),
+  )
   if (missing !== undefined) return `does not support ${agentFeatures[missing]}`
-  return lacksTaskUser(offer.declared_features ?? [], needed)
+  return lacksTaskUser(declared_features, needed)
     ? `does not support ${agentFeatures.task_user} before it and the masters are upgraded`
     : undefined
+}
+
+// COMPAT(0.9.0): its agents close ports only if they have names.
+function asListed(listed: readonly string[], needed: readonly Feature[]): readonly Feature[] {
+  if (!needed.includes('private_ports') || listed.includes('private_ports')) return needed
+  return needed.map((feature) => (feature === 'private_ports' ? 'names' : feature))
 }
 
 // COMPAT(0.9.0): its agents would fail such a task, and its masters do not tell which agents are newer.

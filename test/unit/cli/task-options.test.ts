@@ -93,7 +93,7 @@ test('the health check of a service finds its port by name or number, or takes t
   assert.equal(asService(network).ports, {
     admin: 0,
     'tcp-31080-80': { host: 31_080, to: 80 },
-    'udp-53': { host: 0, to: 53, protocol: 'udp' },
+    'udp-53': { host: 0, to: 53, protocol: 'udp', private: false },
   })
   const times = { interval: 10, timeout: 10, failures: 3, grace: 10 }
   assert.equal(check('http://localhost/up?a=1'), { http: '/up?a=1', port: 'admin', ...times })

@@ -32,12 +32,14 @@ function infoOf(given: object, ports: Readonly<Record<string, number>>) {
   return { port, networks: info.container?.network_infos, check: info.health_check?.http?.port }
 }
 
+const private_ports = [{ host_port: 31005, protocol: 'tcp' }]
+
 test('a port of the host leads to the one on which an image listens', () => {
   const nginx = { image: 'docker://nginx:1.27', ports: { http: { to: 80 } }, health: '/' }
   const port_mappings = [{ host_port: 31005, container_port: 80 }]
   assert.equal(infoOf(nginx, { http: 31005 }), {
     port: '80',
-    networks: [{ name: 'bridge', port_mappings }],
+    networks: [{ name: 'bridge', port_mappings, private_ports }],
     check: 80,
   })
 })
@@ -47,7 +49,7 @@ test('without a mapping the port is the same in both networks', () => {
   assert.is(infoOf(server, { http: 31005 }).networks, undefined)
   const { port, networks } = infoOf({ ...server, net: 'lan' }, { http: 31005 })
   const port_mappings = [{ host_port: 31005, container_port: 31005 }]
-  assert.equal([port, networks], ['31005', [{ name: 'lan', port_mappings }]])
+  assert.equal([port, networks], ['31005', [{ name: 'lan', port_mappings, private_ports }]])
 })
 
 test('ports that need another network are refused', () => {

@@ -139,15 +139,17 @@ export function withPortsOf(present: Fields | undefined, document: Fields): Fiel
   return { ...document, ports: { ...Object.fromEntries(kept), ...(document.ports as Fields) } }
 }
 
-/** Ports that do not say whether they are private are open, and stay so in this document. */
+/** If none of the stored ports is private, they all stay open in this document. */
 export function withOpenPortsOf(present: Fields, document: Fields): Fields {
-  const says = (port: unknown) => isTable(port) && port.private !== undefined
-  const stored = Object.values(present.ports ?? {})
-  if (stored.length === 0 || stored.some(says)) return document
+  const stored = Object.values(present.ports ?? {}).map((port) =>
+    isTable(port) ? port.private : undefined,
+  )
+  if (stored.length === 0 || stored.includes(true)) return document
   const ports = Object.entries(document.ports ?? {}).map(([name, port]) => {
     if (!isTable(port)) return [name, port]
     const { private: _, ...rest } = port
-    return [name, rest]
+    // COMPAT(0.9.0): its schedulers have not written the former default into the stored ports.
+    return [name, stored.includes(false) ? { ...rest, private: false } : rest]
   })
   return { ...document, ports: Object.fromEntries(ports) }
 }

@@ -53,10 +53,11 @@ export function networkFields(app: MarathonApp, service: string, notes: string[]
       ...(host > 0 && { host }),
       ...(to > 0 && { to }),
       ...(byName > 0 && byName !== (to || host) && { service: byName }),
+      ...privacyOf(given, name, notes),
     }
     const protocols = (given.protocol || 'tcp').split(',')
     if (!protocols.includes('tcp')) ports[name] = { ...fields, protocol: 'udp' }
-    else ports[name] = 'to' in fields || 'service' in fields ? fields : host
+    else ports[name] = Object.keys(fields).some((key) => key !== 'host') ? fields : host
     if (protocols.length === 1) continue
     if (to || host) twins[`${name}-udp`] = { ...fields, protocol: 'udp' }
     else notes.push(`the port ${name} is only for TCP: a free port has one protocol`)
@@ -74,6 +75,18 @@ interface PortFields {
   readonly to?: number
   readonly service?: number
   readonly protocol?: 'udp'
+  readonly private?: boolean
+}
+
+/** Marathon has no such field, so a label of the port stands for it. */
+const PRIVATE_LABEL = 'MESETA_PRIVATE'
+
+function privacyOf({ labels = {} }: AppPort, name: string, notes: string[]): PortFields {
+  const value = labels[PRIVATE_LABEL]
+  if (value === undefined) return {}
+  if (!['true', 'false'].includes(value))
+    notes.push(`the label ${PRIVATE_LABEL} of the port ${name} counts as true: write true or false`)
+  return { private: value !== 'false' }
 }
 
 /** Under which DC/OS serves the name in a label such as `VIP_0: /shop/db:5432`. */
@@ -88,6 +101,7 @@ function virtualPort(
 ): number | undefined {
   let first: number | undefined
   for (const [key, value] of Object.entries(labels)) {
+    if (key === PRIVATE_LABEL) continue
     const leftOut = `the label ${key} of the port ${name} is not converted`
     const [, path, port] = /^([\w./-]+):(\d{1,5})$/.exec(value) ?? []
     if (!/^VIP_?\d*$/i.test(key) || path === undefined) {
