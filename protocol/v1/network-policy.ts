@@ -1,4 +1,4 @@
-/** Meseta only: which tasks may connect to which. src/security/acl/network-policy.ts has the rule. */
+/** Meseta only: which tasks may connect to which. src/resources/network-policy.ts has the rule. */
 import Type, { type Static } from 'typebox'
 import { named } from '../schema.ts'
 
