@@ -12,6 +12,7 @@ import {
 } from '../../src/runtime/index.ts'
 import { version } from '../../src/version.ts'
 import type { HostSupport } from '../containers/index.ts'
+import { admissionChildren } from './admission.ts'
 import { followNames } from './following.ts'
 import { NamesHost } from './host.ts'
 import { chosenRange, type HostNames, type NamesOptions } from './support.ts'
@@ -115,7 +116,7 @@ function work(state: State, cx: Context): void {
 }
 
 /**
- * None if the host cannot provide names.
+ * Without names, the agent only learns which hosts may reach private ports.
  * @param address at which other hosts reach this one
  */
 export async function namesChildren(
@@ -125,7 +126,7 @@ export async function namesChildren(
   { node, ports }: HostContext,
 ): Promise<ChildSpec[]> {
   const range = chosenRange(options)
-  if (names === undefined || !range.ok) return []
+  if (names === undefined || !range.ok) return admissionChildren(firewall)
   const job = { directory: names.directory, range: range.value, address, version }
   const host = new NamesHost(job, node, ports)
   // The actor starts only when the broker answers. It reports any problem then.

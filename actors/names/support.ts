@@ -56,14 +56,18 @@ export async function withNames(
 ): Promise<Result<HostSupport>> {
   const range = chosenRange(given)
   if (!range.ok) return err(`names_range: ${range.error}`)
-  const without = (problem: string) =>
-    ok({ ...support, missing: { ...support.missing, names: problem } })
   // Separate networks need root, mounts and the program ip, too.
+  const unable = support.missing.network ?? (await hostProblem(ports))
+  const without = (problem: string) =>
+    ok({
+      ...support,
+      missing: { ...support.missing, names: problem, ...(unable && { private_ports: unable }) },
+    })
   if (support.missing.network !== undefined) return without(support.missing.network)
   const directory = resolve(given.names_dir || `${given.work_dir}/names`)
   const { table } = namesFiles(directory)
   const isActive = (await ports.disk.stat(table).catch(() => undefined)) !== undefined
-  const problem = given.names === false ? switchedOff.names : await hostProblem(ports)
+  const problem = given.names === false ? switchedOff.names : unable
   if (problem === undefined) return ok({ ...support, names: { directory, isActive } })
   if (isActive) {
     // The resolver of its last run then ends, and running tasks return to the host's name servers.
