@@ -55,6 +55,7 @@ export const agentFeatures = {
   device_rules: 'MKNOD and read-only devices in an image',
   task_user: 'the user meseta-task',
   private_ports: 'private ports',
+  network_policy: 'keeping the tasks of teams and projects apart',
 } as const
 
 /** The features that an offer lists if its agent has them. Frameworks look for them there. */
@@ -71,6 +72,7 @@ const declaredFeatures: readonly string[] = [
   'image_digests',
   'task_user',
   'private_ports',
+  'network_policy',
 ] satisfies Array<keyof typeof agentFeatures>
 
 /** What an agent says of the features that an option switches on. */
