@@ -1,6 +1,6 @@
 /** Restores of a dump with real processes, whose server is not ready, or whose disk runs full. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync, statfsSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, readFileSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startCluster, type TestCluster } from '../support/cluster.ts'
 import { meseta, Running } from '../support/meseta.ts'
@@ -61,6 +61,7 @@ async function savedService(name: string, backup: object, more: object = {}): Pr
   const [{ paths }] = JSON.parse(await run(`service storage ${name} -o json`))
   const rows = join(Object.values<string>(paths)[0]!, 'rows')
   writeFileSync(rows, 'saved')
+  chmodSync(rows, 0o666)
   await run(`backup save ${file} --only data:${name} --force --unencrypted`)
   writeFileSync(rows, 'today')
   return rows
@@ -97,7 +98,7 @@ const fills = 'cat >data/rows; head -c 150M /dev/zero >>data/journal'
 asRoot('a load that fills the disk is reverted, although it exits with 0', slow, async () => {
   await savedService('quiet', { restore: `${fills} 2>/dev/null || true` })
   const { code, stderr } = await attempt(`backup restore-data ${file} quiet --force`)
-  assert.match(stderr, `the disk with ${disk} on agent-1 ran full`)
+  assert.match(stderr, `the disk with ${disk} on agent-1 ran full`, stderr)
   assert.is(code, 1)
   await comesBack('quiet')
 })
@@ -108,7 +109,8 @@ asRoot('an agent starts on a disk that a restore keeps full, and reverts it', sl
   const rows = await savedService(
     'greedy',
     { restore: 'touch data/loading; sleep 900' },
-    { command },
+    // Only root sees the file `go`.
+    { command, user: 'root' },
   )
   const restoring = attempt(`backup restore-data ${file} greedy --force`)
   await until(() => existsSync(join(rows, '..', 'loading')), { what: 'the load', ...patiently })
