@@ -8,6 +8,7 @@ import { personOf } from '../../protocol/audit.ts'
 import { decode, decodeLimits, type Format, formatOf } from '../../protocol/codec.ts'
 import type { CallFault } from '../../protocol/dropped-calls.ts'
 import { type ErrorReply, errorReply, type Failure, failure } from '../../protocol/errors.ts'
+import { malformedLaunches } from '../../protocol/launches.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { type Call, callProblem, schedulerCalls, validateCall } from '../../protocol/scheduler.ts'
 import { schemaReader } from '../../protocol/schema-reader.ts'
@@ -82,7 +83,14 @@ export function serveCall(state: MasterState, raw: RawCall, cx: Context): undefi
   const call = validateCall(value)
   if (call.ok) return serveFramework(state, raw, call.value, value, format, answer, cx)
   reportRefusal(state, raw, value, invalid(value, call.error), cx)
-  return answer(call)
+  return answer(raw.reply === undefined ? call : err(withLaunches(call.error, value)))
+}
+
+/** Lets the sender of a malformed ACCEPT repeat it with its correct tasks. */
+function withLaunches(refusal: Failure, call: unknown): Failure {
+  const malformed_launches = malformedLaunches(call)
+  if (malformed_launches.length === 0) return refusal
+  return { ...refusal, details: { ...refusal.details, malformed_launches } }
 }
 
 /**

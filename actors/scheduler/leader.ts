@@ -96,6 +96,8 @@ interface FrameworkRecord {
 const FORMER_MAX = 10
 /** Tasks survive a week without a scheduler. */
 const FAILOVER_SECONDS = 7 * 86_400
+/** Thousands of tasks may be starting, so ask about them less often than other frameworks do. */
+const SILENCE_MS = 30_000
 
 /** Revocable resources are for the class "spare". */
 const capabilities = [
@@ -259,8 +261,10 @@ function subscribe(
       },
     } satisfies SchedulerCallbacks,
     deferred: record.isUnused ?? false,
+    silenceMs: SILENCE_MS,
   }
   const begin = (driver: Driver, cx: Context) => {
+    driver.useRawStatuses()
     state = createState(args, work, record, framework, driver, cx)
     start(state, work)
     serveCalls(state, loaded, args.reservedPorts)

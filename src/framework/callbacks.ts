@@ -8,6 +8,12 @@ import type { CallError, Driver } from './driver.ts'
 import type { Need, Unsatisfiable } from './needs.ts'
 import type { Preemption } from './preemptions.ts'
 
+/** A status as the SDK reports it. */
+export interface TaskUpdate extends TaskStatus {
+  /** This is the real end of a task that was reported as lost before. */
+  readonly was_lost?: true
+}
+
 /** The callbacks of a framework. An exception in one ends the framework with that error. */
 export interface SchedulerCallbacks {
   /** Subscribed, for the first time or again. Earlier offers are void. */
@@ -45,9 +51,10 @@ export interface SchedulerCallbacks {
   inverseOfferRescinded?(offerId: string, driver: Driver): void
   /**
    * A task's status. It is acknowledged when this returns, or when the returned promise resolves.
-   * If that rejects, the status is repeated. The last status may be repeated in other cases, too.
+   * If that rejects, the status is repeated. A task ends once, unless it was lost: its real end may
+   * then follow, with `was_lost`. A new instance may get a status that the old one had not acknowledged.
    */
-  update?(status: TaskStatus, driver: Driver): void | Promise<void>
+  update?(status: TaskUpdate, driver: Driver): void | Promise<void>
   /**
    * The status of an operation with an id. It is acknowledged like a task's status, and may be
    * repeated. OPERATION_UNKNOWN: the operation never arrived, or its end was already acknowledged.
@@ -58,7 +65,7 @@ export interface SchedulerCallbacks {
   failure?(what: { agentId?: string; executorId?: string; status?: number }, driver: Driver): void
   /**
    * The master has dropped a call, or has ignored a part of one, such as a misspelt field. The
-   * framework goes on. Without this callback, only `meseta framework info` and the master's log tell.
+   * framework goes on. Without this callback, the SDK logs a warning.
    */
   callDropped?(dropped: DroppedCall, driver: Driver): void
   /** The master is unreachable, and the framework tries to subscribe again. */
@@ -68,8 +75,16 @@ export interface SchedulerCallbacks {
 }
 
 export interface SchedulerOptions {
-  /** Set `id` to take over an existing framework. */
+  /**
+   * Set `id` to take over an existing framework. Defaults: `checkpoint` true, `failover_timeout` 60,
+   * `user` from `MESETA_FRAMEWORK_USER` or `nobody`, and the capability `GPU_RESOURCES`.
+   */
   readonly framework: FrameworkInfo
+  /**
+   * How long after TASK_UNREACHABLE a task without a persistent volume ends as TASK_LOST, ms. If it
+   * returns, the SDK kills it. Default 30,000; `Infinity`: never.
+   */
+  readonly lostAfterMs?: number
   /**
    * Starts a new framework if the one with `framework.id` was removed, instead of failing. A
    * framework's login allows no other id.
@@ -97,7 +112,7 @@ export interface SchedulerOptions {
   readonly retryMsMax?: number
   /**
    * How long starting tasks and operations may be silent before they are reconciled, ms. Default
-   * 30,000.
+   * 15,000.
    */
   readonly silenceMs?: number
   /**

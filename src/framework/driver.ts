@@ -6,12 +6,20 @@
 import { decode } from '../../protocol/codec.ts'
 import { shortenIds } from '../../protocol/compact-offers.ts'
 import type { ErrorReply } from '../../protocol/errors.ts'
-import { type Call, type RequestReply, validateCall } from '../../protocol/scheduler.ts'
+import { executorOf, type Launch, launchProblem } from '../../protocol/launches.ts'
+import {
+  type Call,
+  type CallOf,
+  type RequestReply,
+  validateCall,
+} from '../../protocol/scheduler.ts'
 import { seriesEncoder } from '../../protocol/series/index.ts'
+import { excessText } from '../../protocol/sizes.ts'
+import { usesVolume } from '../../protocol/task-volumes.ts'
 import type { KillPolicy } from '../../protocol/v1/command.ts'
 import type { Filters, Request } from '../../protocol/v1/framework.ts'
 import type { InverseOffer, Offer, OfferOperation } from '../../protocol/v1/offer.ts'
-import type { OperationStatus, TaskStatus } from '../../protocol/v1/status.ts'
+import type { OperationStatus, TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { CallError } from '../runtime/call-error.ts'
 import type { Context } from '../runtime/index.ts'
@@ -27,6 +35,16 @@ import {
   sameDemands,
   type Unsatisfiable,
 } from './needs.ts'
+import {
+  type Accept,
+  excessOf,
+  idOf,
+  type Refusal,
+  refusalsOf,
+  statusesOf,
+  without,
+} from './refusals.ts'
+import type { ReportedTasks } from './reported-tasks.ts'
 
 const REQUEST_TIMEOUT_MS = 5000
 const RENEW_GANG_MS = 5000
@@ -50,12 +68,16 @@ export class Driver {
   offerIdPrefix: string | undefined
   /** Called with needs that no agent can ever satisfy. Set by the scheduler. */
   onUnsatisfiable: ((all: readonly Unsatisfiable[]) => void) | undefined
-  /** Called with the status of a task that never reached the master. Set by the scheduler. */
-  onStatus: ((status: TaskStatus) => void) | undefined
+  /**
+   * Called with the status of a task that never reached the master. The task is not known if its
+   * id belongs to another. Set by the scheduler.
+   */
+  onRefusal: ((status: TaskStatus, isKnown: boolean) => void) | undefined
   readonly #cx: Context
   readonly #callSubject: string
   readonly #tasks: KnownTasks
   readonly #operations: KnownOperations
+  readonly #reported: ReportedTasks
   readonly #roles: readonly string[]
   #needs: readonly Need[] | undefined
   /** The needs of `want`, until the author suppresses or revives by hand. */
@@ -64,6 +86,8 @@ export class Driver {
   /** The needs of the last `want`, until the master answers or another call follows. */
   #unanswered: Need[] | undefined
   #wantsWholeOffers = false
+  #hasRawStatuses = false
+  #refusals = 0
   #turn = false
   #enter: RunInTurn | undefined
   #ended = false
@@ -77,8 +101,10 @@ export class Driver {
     callSubject: string,
     tasks: KnownTasks,
     operations: KnownOperations,
+    reported: ReportedTasks,
     roles: readonly string[] = ['*'],
   ) {
+    this.#reported = reported
     this.#roles = roles
     this.#cx = cx
     this.frameworkId = frameworkId
@@ -89,7 +115,30 @@ export class Driver {
 
   /** Known tasks that have not ended. */
   get liveTasks(): number {
-    return this.#tasks.size
+    return this.#hasRawStatuses ? this.#tasks.size : this.#reported.states.size
+  }
+
+  /** The state of each task that has not ended, by its id. */
+  get tasks(): ReadonlyMap<string, TaskState> {
+    return this.#hasRawStatuses ? this.#tasks.states() : this.#reported.states
+  }
+
+  /** Whether the program has named the capability PARTITION_AWARE. */
+  get namesPartitionAware(): boolean {
+    return this.#reported.isPartitionAware
+  }
+
+  /**
+   * For frameworks with their own rules, before their first task. `update` then gets every status
+   * as the master sends it, with repetitions and in the states of PARTITION_AWARE. The SDK counts
+   * no task as lost, and kills none.
+   */
+  useRawStatuses(): void {
+    this.#hasRawStatuses = true
+  }
+
+  get hasRawStatuses(): boolean {
+    return this.#hasRawStatuses
   }
 
   /** True after an error or a teardown: calls are ignored. */
@@ -97,41 +146,98 @@ export class Driver {
     return this.#ended || this.#isLeaving
   }
 
-  /** Applies operations to offers of one agent, in order. Declines the rest with `filters`. */
+  /**
+   * Applies operations to offers of one agent, in order. Declines the rest with `filters`. A task
+   * that is malformed or too large ends with TASK_ERROR, and the others start.
+   */
   accept(offers: readonly Offer[], operations: readonly OfferOperation[], filters?: Filters): void {
     const agentId = offers[0]?.agent_id.value
     for (const { id } of operations) {
       if (id !== undefined && agentId !== undefined)
         this.#operations.sent(id.value, agentId, this.#cx.monotonic())
     }
-    // In plain JavaScript, an id may be a string instead of `{ value }`.
-    const tasks = operations
-      .flatMap(
-        ({ launch, launch_group }) => launch?.task_infos ?? launch_group?.task_group.tasks ?? [],
-      )
-      .filter(({ task_id }) => typeof task_id.value === 'string')
-    for (const { task_id, agent_id } of tasks)
-      this.#tasks.launched(task_id.value, agent_id.value, this.#cx.monotonic())
     const offer_ids = offers.map(({ id }) => id)
     const accept = { offer_ids, operations: [...operations], ...(filters && { filters }) }
-    const call = this.#call('ACCEPT', { accept })
+    this.call(this.#call('ACCEPT', { accept }))
+  }
+
+  #accept(given: Accept): void {
+    if (this.ended) return
+    this.#unanswered = undefined
+    const namesakes = refusalsOf(given, (launch) => this.#record(launch))
+    const call = this.#refuse(given, namesakes, false)
+    this.inTurn(() => {
+      if (validateCall(call).ok) this.#sendAccept(call)
+      else this.#sendMalformed(this.#refuse(call, refusalsOf(call, launchProblem)))
+    })
+  }
+
+  /** Records the tasks of a launch, or returns why their ids cannot be used. */
+  #record(launch: Launch): string | undefined {
+    const { tasks } = launch
+    const ids = tasks.map((task) => idOf(task, 'task_id'))
+    const isChecked = !this.#hasRawStatuses
+    const taken = ids.find((id, at) => this.#reported.isTaken(id) || ids.indexOf(id) < at)
+    if (isChecked && taken !== undefined)
+      return `task.task_id: '${taken}' belongs to a task that may still run; choose a new id`
+    for (const [at, task] of tasks.entries()) {
+      this.#tasks.launched(ids[at]!, idOf(task, 'agent_id'), this.#cx.monotonic())
+      if (isChecked) this.#reported.launched(ids[at]!, usesVolume(task, executorOf(launch)))
+    }
+    return undefined
+  }
+
+  /** The rest of a call without its malformed tasks. Only the master can judge other parts. */
+  #sendMalformed(call: Accept): void {
     if (validateCall(call).ok) {
-      this.call(call)
+      this.#sendAccept(call)
       return
     }
     // The master drops a malformed call in silence, unless it is a request. A newer master may accept it.
     this.#ask(call, ({ error }) => {
-      if (error?.code === 'INVALID_MESSAGE') this.#dropAccept(offers, tasks, error.message)
+      if (error?.code === 'INVALID_MESSAGE') this.#dropAccept(call, error.message)
     })
   }
 
-  /** Does what the master does with a well-formed call that has invalid tasks. */
-  #dropAccept(offers: readonly Offer[], tasks: readonly TaskInfo[], message: string): void {
-    this.#cx.log('error', 'the master refused to accept offers', { reason: message })
-    this.decline(offers)
-    const status = { state: 'TASK_ERROR', source: 'SOURCE_MASTER', message } as const
-    for (const { task_id } of tasks)
-      this.onStatus?.({ ...status, task_id, reason: 'REASON_TASK_INVALID' })
+  #sendAccept(call: Accept): void {
+    const limit = this.#cx.maxPayload
+    let data = this.#encode(call)
+    if (data.length > limit) {
+      const excess = excessOf(call, limit)
+      const rest = this.#refuse(call, excess)
+      // The dropped tasks need the rest of the offer again.
+      const isDropped = excess.some(({ state }) => state === 'TASK_DROPPED')
+      const filters = isDropped && { filters: { refuse_seconds: 0 } }
+      data = this.#encode({ ...rest, accept: { ...rest.accept, ...filters } })
+      if (data.length > limit) {
+        this.#dropAccept(rest, `the call has ${excessText(data.length, limit)}`)
+        return
+      }
+    }
+    this.#cx.publish(this.#callSubject, data)
+  }
+
+  #dropAccept(call: Accept, message: string): void {
+    this.#cx.log('error', 'failed to accept offers', { reason: message })
+    this.call(this.#call('DECLINE', { decline: { offer_ids: call.accept.offer_ids ?? [] } }))
+    this.#refuse(
+      call,
+      refusalsOf(call, () => message),
+    )
+  }
+
+  /** Returns the call without these launches. The author learns of them after the current callback. */
+  #refuse(call: Accept, refusals: readonly Refusal[], areKnown = true): Accept {
+    if (refusals.length === 0) return call
+    const statuses = refusals.flatMap(statusesOf)
+    const report = () => {
+      for (const status of statuses) if (!this.ended) this.onRefusal?.(status, areKnown)
+    }
+    this.inTurn(() => this.#cx.after(`refusal ${++this.#refusals}`, 0, () => this.asTurn(report)))
+    return without(
+      call,
+      refusals.map(({ launch }) => launch),
+    )
   }
 
   /** Launches tasks on offers of one agent. Declines the rest with `filters`. */
@@ -267,6 +373,11 @@ export class Driver {
     this.call(this.#call('RECONCILE', { reconcile: { tasks: [] } }))
   }
 
+  /** The scheduler calls this itself. Only answers that are news reach `update`. */
+  askAbout(tasks: NonNullable<CallOf<'RECONCILE'>['reconcile']['tasks']>): void {
+    this.#publish(this.#call('RECONCILE', { reconcile: { tasks } }))
+  }
+
   /** Requests the status of all operations of this framework with an id that the master knows. */
   reconcileOperations(): void {
     const reconcile_operations = { operations: [] }
@@ -297,6 +408,14 @@ export class Driver {
       if (this.ended) return
       this.#isLeaving = true
       this.#cx.raise({ type: 'TEARDOWN' })
+    })
+  }
+
+  /** Gives the offers back, and starts the failover time-out. `close` calls this itself. */
+  disconnect(): void {
+    this.inTurn(() => {
+      const { streamId: stream_id } = this
+      if (stream_id !== undefined) this.call(this.#call('DISCONNECT', { stream_id }))
     })
   }
 
@@ -378,8 +497,23 @@ export class Driver {
     if (all.length > 0) this.onUnsatisfiable?.(all)
   }
 
-  /** Sends any call, as a document. */
+  /**
+   * Sends any call, as a document.
+   * @throws RangeError for a message to an executor that exceeds the broker's limit
+   */
   call(call: Call): void {
+    if (call.type === 'RECONCILE') this.#reported.asked()
+    if (call.type === 'MESSAGE') this.#checkSize(call)
+    if (call.type === 'ACCEPT') this.#accept(call)
+    else this.#publish(call)
+  }
+
+  #checkSize(call: Call): void {
+    const [size, limit] = [this.#encode(call).length, this.#cx.maxPayload]
+    if (size > limit) throw new RangeError(`the call has ${excessText(size, limit)}`)
+  }
+
+  #publish(call: Call): void {
     if (this.ended) return
     if (call.type !== 'ACKNOWLEDGE') this.#unanswered = undefined
     this.inTurn(() => this.#cx.publish(this.#callSubject, this.#encode(call)))

@@ -1,5 +1,6 @@
 /** Passes the master's events on to the callbacks of a framework. */
 
+import type { DroppedCall } from '../../protocol/dropped-calls.ts'
 import { advice } from '../../protocol/errors.ts'
 import type { AnyEvent } from '../../protocol/scheduler.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
@@ -69,9 +70,11 @@ export function handle(state: SchedulerState, event: AnyEvent, cx: Context): voi
     case 'RESCIND_INVERSE_OFFER':
       callbacks.inverseOfferRescinded?.(event.rescind_inverse_offer.inverse_offer_id.value, driver)
       break
-    case 'UPDATE':
-      if (!state.oldTasks?.isLast(event.update.status)) takeStatus(state, event.update.status, cx)
+    case 'UPDATE': {
+      const { status } = event.update
+      if (!state.oldTasks?.isLast(status, state.reported.awaitsEnd)) takeStatus(state, status, cx)
       break
+    }
     case 'UPDATE_OPERATION_STATUS':
       takeOperationStatus(state, event.update_operation_status.status, cx)
       break
@@ -88,11 +91,13 @@ export function handle(state: SchedulerState, event: AnyEvent, cx: Context): voi
       break
     }
     case 'CALL_DROPPED':
-      callbacks.callDropped?.(event.call_dropped, driver)
+      if (callbacks.callDropped) callbacks.callDropped(event.call_dropped, driver)
+      else logDropped(event.call_dropped, cx)
       break
     case 'ERROR': {
       const { message, code = codeOf(message) } = event.error
-      cx.raise({ type: 'FATAL', error: new CallError(code, message, advice(code)) })
+      if (code === 'RATE_LIMITED') cx.raise({ type: 'THROTTLED', reason: message })
+      else cx.raise({ type: 'FATAL', error: new CallError(code, message, advice(code)) })
       break
     }
   }
@@ -105,6 +110,13 @@ export function giveOffers(
 ): void {
   if (callbacks.offers) callbacks.offers(offers, driver)
   else driver.decline(offers)
+}
+
+function logDropped({ call = 'a call', code, partial, message }: DroppedCall, cx: Context): void {
+  // Other codes also occur in a normal failover.
+  const isMistake = code.startsWith('INVALID_') || code === 'DENIED'
+  const what = partial ? 'ignored a part of' : 'dropped'
+  cx.log(isMistake ? 'warn' : 'info', `the master ${what} ${call}`, { reason: message })
 }
 
 /** Mesos' masters identify the kind of an error only by its message. */

@@ -66,6 +66,10 @@ export class KnownTasks {
     return this.#tasks.get(taskId)?.state
   }
 
+  states(): Map<string, TaskState> {
+    return new Map(this.#tasks.entries().map(([taskId, { state }]) => [taskId, state]))
+  }
+
   launched(taskId: string, agentId: string, nowMs: number): void {
     const formerEnds = this.#ends.get(taskId)
     const state = 'TASK_STAGING'
@@ -97,6 +101,10 @@ export class KnownTasks {
   killed(taskId: string, kill: Kill): void {
     const known = this.#tasks.get(taskId)
     if (known !== undefined) known.kill = kill
+  }
+
+  isKilled(taskId: string): boolean {
+    return this.#tasks.get(taskId)?.kill !== undefined
   }
 
   /**
@@ -133,6 +141,15 @@ export class KnownTasks {
     }
   }
 
+  /** Records the master's copy of an end. The questions go on until the real one has arrived. */
+  awaitEnd(copy: TaskStatus, nowMs: number): void {
+    this.heard({ ...copy, state: 'TASK_UNKNOWN' }, nowMs)
+  }
+
+  forget(taskId: string): void {
+    this.#tasks.delete(taskId)
+  }
+
   #rememberEnd(taskId: string, uuid: Uint8Array): void {
     const ends = this.#ends.get(taskId) ?? []
     // A copy, because the uuid may be a view into a whole message.
@@ -143,6 +160,16 @@ export class KnownTasks {
   /** Marks all of them for reconciliation. */
   markAllUnreconciled(): void {
     for (const known of this.#tasks.values()) known.asked = true
+  }
+
+  markUnreconciled(taskId: string): void {
+    const known = this.#tasks.get(taskId)
+    if (known !== undefined) known.asked = true
+  }
+
+  /** Marks the tasks that outlive their kills, which may have been lost. */
+  markKilledUnreconciled(): void {
+    for (const known of this.#tasks.values()) known.asked ||= known.kill !== undefined
   }
 
   /** Marks tasks in a temporary state without an update for `silenceMs`. */

@@ -68,18 +68,19 @@ export class OldTasks {
     return this.#held.delete(offerId)
   }
 
-  /** Whether the status is the last answer, which is not passed on. */
-  isLast({ task_id }: TaskStatus): boolean {
+  /**
+   * Whether the status is the last answer, which is not passed on.
+   * @param awaitsEnd whether the author has yet to get the end of an old task; the questions then go on
+   */
+  isLast({ task_id }: TaskStatus, awaitsEnd: boolean): boolean {
     if (task_id.value !== this.#probe) return false
-    this.#settle()
+    if (!awaitsEnd) this.#settle()
     return true
   }
 
   #question(againMs: number): void {
-    const framework_id = { value: this.#driver.frameworkId }
-    for (const tasks of [[], [{ task_id: { value: this.#probe } }]]) {
-      this.#driver.call({ type: 'RECONCILE', framework_id, reconcile: { tasks } })
-    }
+    this.#driver.askAbout([])
+    this.#driver.askAbout([{ task_id: { value: this.#probe } }])
     this.#cx.after('old tasks', againMs, () => this.#question(backoff(againMs, ASK_AGAIN_MS_MAX)))
   }
 

@@ -26,14 +26,16 @@ import {
   statechart,
 } from '../runtime/index.ts'
 import type { SchedulerCallbacks, SchedulerOptions } from './callbacks.ts'
+import { namesPartitionAware, withDefaults } from './defaults.ts'
 import { CallError, Driver } from './driver.ts'
 import { giveOffers, handle } from './events.ts'
 import { KnownOperations } from './known-operations.ts'
 import { KnownTasks } from './known-tasks.ts'
 import { isMultiRole } from './login.ts'
 import { OldTasks } from './old-tasks.ts'
+import { ReportedTasks } from './reported-tasks.ts'
 import type { SchedulerState } from './scheduler-state.ts'
-import { takeStatus } from './statuses.ts'
+import { takeStatus, tell } from './statuses.ts'
 import { RECONCILE_FIRST_MS, startUpkeep } from './upkeep.ts'
 
 export type { SchedulerCallbacks, SchedulerOptions }
@@ -50,6 +52,8 @@ const FATAL = new Set([
 const CALL_TIMEOUT_MS = 5000
 const TEARDOWN_MS_MAX = 60_000
 const EARLY_MAX = 256
+/** Dropped calls count as this many failures, for a pause of a second or two. */
+const THROTTLED_FAILURES = 4
 
 export const SCHEDULER_ID = 'scheduler'
 
@@ -67,6 +71,9 @@ export function scheduler(
   options: SchedulerOptions,
   started?: (driver: Driver, cx: Context) => void,
 ): ChildSpec {
+  const { lostAfterMs = 0 } = options
+  if (typeof lostAfterMs !== 'number' || !(lostAfterMs >= 0))
+    throw new TypeError(`lostAfterMs must be a number from 0 up or Infinity, not ${lostAfterMs}`)
   return child<Args>({
     id: SCHEDULER_ID,
     behaviour,
@@ -85,6 +92,7 @@ type MachineEvent =
   | { type: 'BEGIN' }
   | { type: 'SUBSCRIBED' }
   | { type: 'LOST'; reason: string }
+  | { type: 'THROTTLED'; reason: string }
   | { type: 'RETRY' }
   | { type: 'LEADER' }
   | { type: 'FATAL'; error: CallError }
@@ -102,6 +110,11 @@ export const lifecycle = setup({
     listen: ({ context: { cx, state } }) => listen(state, cx),
     subscribe: ({ context: { cx, state } }) => subscribe(state, cx),
     retryLater: ({ context: { cx, state } }) => retryLater(state, cx),
+    slowDown: ({ context: { cx, state } }, { reason }: { reason: string }) => {
+      cx.log('warn', 'subscribing again', { reason })
+      state.driver.streamId = undefined
+      state.failures += THROTTLED_FAILURES
+    },
     tearDown: ({ context: { cx, state } }) => tearDown(state, cx),
     limitTeardown: ({ context: { cx } }) =>
       cx.after('teardown', TEARDOWN_MS_MAX, () => {
@@ -167,6 +180,13 @@ export const lifecycle = setup({
           target: 'subscribing',
           actions: { type: 'tellDisconnected', params: ({ event }) => ({ reason: event.reason }) },
         },
+        THROTTLED: {
+          target: 'waiting',
+          actions: [
+            { type: 'slowDown', params: ({ event }) => ({ reason: event.reason }) },
+            { type: 'tellDisconnected', params: ({ event }) => ({ reason: event.reason }) },
+          ],
+        },
         LEADER: {
           target: 'subscribing',
           actions: { type: 'tellDisconnected', params: { reason: 'another master leads' } },
@@ -201,14 +221,17 @@ const behaviour = statechart<SchedulerState, readonly [], Args>({
 function newState({ options, started }: Args, cx: Context): SchedulerState {
   const frameworkId = options.framework.id?.value ?? cx.newId()
   const callSubject = subjects(cx.cluster).frameworkCall(frameworkId)
+  const info = withDefaults(options.framework, cx.host.env())
   const tasks = new KnownTasks()
+  const reported = new ReportedTasks(namesPartitionAware(options.framework), options.lostAfterMs)
   for (const { taskId, agentId } of options.tasks ?? []) {
     tasks.launched(taskId, agentId, cx.monotonic())
+    reported.launched(taskId, false)
   }
   const operations = new KnownOperations()
-  const { role = '*', roles = [] } = options.framework
-  const ownRoles = isMultiRole(options.framework) ? roles : [role]
-  const driver = new Driver(cx, frameworkId, callSubject, tasks, operations, ownRoles)
+  const { role = '*', roles = [] } = info
+  const ownRoles = isMultiRole(info) ? roles : [role]
+  const driver = new Driver(cx, frameworkId, callSubject, tasks, operations, reported, ownRoles)
   const { oldTasksMs = 30_000, callbacks } = options
   if (options.needs !== undefined) driver.request(options.needs)
   driver.onUnsatisfiable = (all) => callbacks.unsatisfiable?.(all, driver)
@@ -216,11 +239,14 @@ function newState({ options, started }: Args, cx: Context): SchedulerState {
   const offer = (offers: readonly Offer[]) => giveOffers(callbacks, offers, driver)
   const state: SchedulerState = {
     options,
+    info,
     oldTasks:
       isReturning && oldTasksMs > 0 ? new OldTasks(driver, cx, oldTasksMs, offer) : undefined,
     frameworkId,
     callSubject,
     tasks,
+    reported,
+    unprocessed: new Map(),
     operations,
     driver,
     epoch: 0,
@@ -232,7 +258,8 @@ function newState({ options, started }: Args, cx: Context): SchedulerState {
     failures: 0,
     reconcileMs: RECONCILE_FIRST_MS,
   }
-  driver.onStatus = (status) => takeStatus(state, status, cx)
+  driver.onRefusal = (status, isKnown) =>
+    isKnown ? takeStatus(state, status, cx) : tell(state, status, cx)
   started?.(driver, cx)
   return state
 }
@@ -280,16 +307,17 @@ function subscribe(state: SchedulerState, cx: Context): void {
   state.offerCache = undefined
   const { offerCacheSize: cache_size } = state.options
   const id = { value: state.frameworkId }
-  const { requests } = state.driver
+  const { requests, hasRawStatuses } = state.driver
+  const wantsReports = state.options.callbacks.callDropped !== undefined || !hasRawStatuses
   const call: Call = {
     type: 'SUBSCRIBE',
     framework_id: id,
     subscribe: {
-      framework_info: { ...state.options.framework, id },
+      framework_info: { ...state.info, id },
       suppressed_roles: state.driver.idleRoles ?? [...(state.options.suppressedRoles ?? [])],
       ...(requests.length > 0 && { requests }),
       ...(cache_size !== 0 && { compact_offers: cache_size === undefined ? {} : { cache_size } }),
-      ...(state.options.callbacks.callDropped && { report_dropped_calls: true }),
+      ...(wantsReports && { report_dropped_calls: true }),
       // Later, it would undo a teardown by an operator.
       ...(state.options.reuseId === true && state.epoch === 0 && { reuse_id: true }),
     },

@@ -9,6 +9,7 @@ import type { SchedulerState } from './scheduler-state.ts'
 
 export const RECONCILE_FIRST_MS = 1000
 const RECONCILE_MAX_MS = 60_000
+const GATHER_MS = 10
 /** Maximum number of tasks in one call, at about 100 bytes each of a broker's 1 MiB. */
 const RECONCILE_PART = 1000
 /** Number of missing heartbeats after which the master is considered lost. */
@@ -19,9 +20,10 @@ export function startUpkeep(state: SchedulerState, cx: Context): void {
   state.driver.repeatRequest()
   askAboutAll(state, cx)
   state.oldTasks?.ask()
-  const { silenceMs = 30_000 } = state.options
+  const { silenceMs = 15_000 } = state.options
   const look = () => {
     state.tasks.markSilentUnreconciled(cx.monotonic(), silenceMs)
+    if (!state.driver.hasRawStatuses) state.tasks.markKilledUnreconciled()
     state.operations.markSilentUnreconciled(cx.monotonic(), silenceMs)
     if (state.tasks.unreconciled().length + state.operations.unreconciled().length > 0)
       reconcile(state, cx)
@@ -37,6 +39,14 @@ function askAboutAll(state: SchedulerState, cx: Context): void {
   reconcile(state, cx)
   const { reconcileEveryMs = 900_000 } = state.options
   cx.after('ask about all', reconcileEveryMs, () => askAboutAll(state, cx))
+}
+
+/** Questions that become due together share a call. The next subscription asks anyway. */
+export function askAboutTask(state: SchedulerState, taskId: string, cx: Context): void {
+  if (state.driver.streamId === undefined) return
+  state.tasks.markUnreconciled(taskId)
+  state.reconcileMs = RECONCILE_FIRST_MS
+  cx.after('reconcile', GATHER_MS, () => reconcile(state, cx))
 }
 
 /**
@@ -76,9 +86,7 @@ function reconcile(state: SchedulerState, cx: Context): void {
   // In this turn. In a later one, the acknowledgement of a task's end could overtake the question,
   // and the master would answer TASK_GONE for a task that has finished.
   state.driver.asTurn(() => {
-    for (const part of parts(tasks)) {
-      state.driver.call({ type: 'RECONCILE', framework_id, reconcile: { tasks: part } })
-    }
+    for (const part of parts(tasks)) state.driver.askAbout(part)
     for (const part of parts(operations)) {
       const reconcile_operations = { operations: part }
       state.driver.call({ type: 'RECONCILE_OPERATIONS', framework_id, reconcile_operations })

@@ -184,25 +184,36 @@ const taskCalled = (value: string, command: unknown = { value: 'true' }) => {
   return { name: value, task_id: { value }, agent_id: { value: 'a1' }, resources: [], command }
 }
 
-test('a malformed task gets TASK_ERROR with the cause, and its offer is given back', async () => {
+test('a malformed task gets TASK_ERROR with the cause, and the others are launched', async () => {
+  const seen: string[] = []
+  const update = ({ task_id, state, message }) =>
+    void seen.push(`${task_id.value} ${state}: ${message}`)
+  const { w, master, turn } = await setUp({ callbacks: { update } })
+  const tasks = [taskCalled('t', 'true'), taskCalled('good'), { ...taskCalled('u'), task_id: 'u' }]
+  await turn((driver) => driver.launch([offer('o1')], tasks))
+  await w.advance(1)
+  assert.match(seen[0], /^t TASK_ERROR: task.command: must be/)
+  assert.match(seen[1], /^u TASK_ERROR: task.task_id: must be/)
+  assert.equal(master.of('ACCEPT')[0].accept.operations[0].launch.task_infos, [taskCalled('good')])
+  await turn((driver) => assert.equal([...driver.tasks], [['good', 'TASK_STAGING']]))
+  await w.stop()
+})
+
+test('a call that is malformed apart from its tasks fails them, and gives its offer back', async () => {
   const seen: string[] = []
   const update = ({ state, message }) => void seen.push(`${state}: ${message}`)
   const { w, master, turn } = await setUp({ callbacks: { update } })
-  master.answer = { error: { code: 'INVALID_MESSAGE', message: 'command: must be an object' } }
-  await turn((driver) => driver.launch([offer('o1')], [taskCalled('t', 'true')]))
-  assert.equal(seen, ['TASK_ERROR: command: must be an object'])
+  master.answer = { error: { code: 'INVALID_MESSAGE', message: 'filters: must be an object' } }
+  await turn((driver) => driver.launch([offer('o1')], [taskCalled('t')], 5))
+  await w.advance(1)
+  assert.equal(seen, ['TASK_ERROR: filters: must be an object'])
   assert.equal(master.of('DECLINE')[0].decline.offer_ids, [{ value: 'o1' }])
-  await turn((driver) => driver.launch([offer('o2')], [{ ...taskCalled('t'), task_id: 't' }]))
-  assert.is(master.of('DECLINE').length, 2)
-  await turn((driver) => assert.is(driver.liveTasks, 0))
-  master.answer = {}
-  await turn((driver) => driver.launch([offer('o3')], [taskCalled('new', 'of a newer master')]))
-  assert.equal([seen.length, master.of('DECLINE').length], [1, 2])
   await w.stop()
 })
 
 test('a running task stays known when a second one with its id is refused', async () => {
   const { w, master, turn } = await setUp()
+  await turn((driver) => driver.useRawStatuses())
   await turn((driver) => driver.launch([offer('o1')], [taskCalled('t')]))
   await master.update('t', 'TASK_RUNNING')
   await turn((driver) => driver.launch([offer('o2')], [taskCalled('t')]))
@@ -437,16 +448,17 @@ test('it ends when it is permanently refused or replaced, and makes no callbacks
   await w.settle()
   await master.say({ type: 'ERROR', error: { message: 'Framework failed over' } })
   assert.equal(told, ['subscribed', 'error: FRAMEWORK_FAILED_OVER'])
+  assert.not.ok(await master.isHeard(), 'it is not connected any more')
   const before = master.calls.length
   await turn((driver) => driver.revive())
   assert.is(master.calls.length, before)
   await w.stop()
 })
 
-test('it asks for reports of dropped calls only if a callback takes them, and goes on after one', async () => {
+test('it asks for reports of dropped calls, and goes on after one', async () => {
   const plain = await setUp()
   await plain.w.settle()
-  assert.is(plain.master.of('SUBSCRIBE')[0].subscribe.report_dropped_calls, undefined)
+  assert.is(plain.master.of('SUBSCRIBE')[0].subscribe.report_dropped_calls, true)
   await plain.w.stop()
 
   const reports: unknown[] = []
@@ -462,14 +474,15 @@ test('it asks for reports of dropped calls only if a callback takes them, and go
   await w.stop()
 })
 
-test('it ends when the master had to drop its calls', async () => {
+test('it subscribes again after a pause when the master had to drop its calls', async () => {
   const { w, master, told } = await setUp()
   await w.settle()
-  assert.ok(await master.isHeard())
   const error = { message: '3 calls dropped: capacity(2) exceeded', code: 'RATE_LIMITED' }
   await master.say({ type: 'ERROR', error })
-  assert.equal(told, ['subscribed', 'error: RATE_LIMITED'])
-  assert.not.ok(await master.isHeard(), 'it is not connected any more')
+  await w.advance(500)
+  assert.equal(told, ['subscribed', `disconnected: ${error.message}`])
+  await w.advance(1500)
+  assert.is(told.at(-1), 'subscribed')
   await w.stop()
 })
 

@@ -1,4 +1,4 @@
-/** Rates of calls, on real processes: who exceeds the capacity is ended, others are served meanwhile. */
+/** Rates of calls, on real processes: who exceeds the capacity must subscribe again, others are served meanwhile. */
 import { connectScheduler, TaskRun } from '../../src/framework/index.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -8,12 +8,19 @@ const rates = { limits: [{ principal: 'hasty', qps: 5, capacity: 20 }] }
 const slow = { timeoutMs: 120_000 }
 const cluster = clusterFor(test, { masterFlags: { 'rate-limits': JSON.stringify(rates) } })
 
-test('a scheduler that exceeds its capacity ends, and says why', slow, async () => {
+test('a scheduler that exceeds its capacity is told why, and returns', slow, async () => {
   const servers = [cluster().natsUrl]
+  const { promise: returned, resolve } = Promise.withResolvers<string>()
+  let reason: string | undefined
   const hasty = await connectScheduler({
     servers,
     framework: { name: 'hasty', user: 'nobody', principal: 'hasty' },
-    callbacks: { subscribed: (_info, driver) => flood(() => driver.revive()) },
+    callbacks: {
+      subscribed: (_info, driver) => (reason ? resolve(reason) : flood(() => driver.revive())),
+      disconnected(why) {
+        reason = why
+      },
+    },
   })
   let done = () => {}
   const finished = new Promise<void>((resolve) => {
@@ -26,13 +33,7 @@ test('a scheduler that exceeds its capacity ends, and says why', slow, async () 
   const framework = { name: 'calm', user: 'nobody' }
   const calm = await connectScheduler({ servers, framework, callbacks: run.callbacks })
   try {
-    const error = await hasty.ended.then(
-      () => undefined,
-      (reason) => reason,
-    )
-    assert.is(error?.code, 'RATE_LIMITED')
-    assert.match(error.message, /^\d+ calls dropped: capacity\(20\) exceeded$/)
-    assert.match(error.advice, '--rate-limits')
+    assert.match(await returned, /^\d+ calls dropped: capacity\(20\) exceeded$/)
     await finished
     assert.is(run.progress[0]?.state, 'TASK_FINISHED')
     assert.match(cluster().log('master'), /calls were dropped/)

@@ -243,6 +243,7 @@ export class Framework {
     }
     return [
       scheduler(options, (driver) => {
+        driver.useRawStatuses()
         this.driver = driver
         this.#enter = enter
         this.#history.begins(driver)

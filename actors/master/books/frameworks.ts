@@ -135,6 +135,9 @@ export function subscribeFramework(
   framework.compact = compact_offers && new CompactWriter(state.offers, compact_offers.cache_size)
   framework.reportsDrops = subscription.report_dropped_calls === true
   framework.streamId = `${state.epoch}-${++open(state).nextStream}`
+  // Agents checkpoint every task, so a running framework may begin to rely on that.
+  if (subscription.framework_info.checkpoint)
+    framework.info = { ...framework.info, checkpoint: true }
   describe(framework, subscription)
   if (known === undefined) addToAllocator(state, framework, cx)
   else updateAllocator(state, framework, cx)
@@ -159,7 +162,7 @@ export function updateFramework(
   return true
 }
 
-/** User and checkpoint never change. */
+/** Keeps user and checkpoint. */
 function describe(framework: OpenFramework, subscription: Subscription): void {
   const { framework_info, suppressed_roles = [], offer_constraints } = subscription
   const { checkpoint: _, ...info } = framework_info

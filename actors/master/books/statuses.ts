@@ -1,5 +1,6 @@
 /** Task statuses created by the master. */
 import type { TaskReference } from '../../../protocol/agent.ts'
+import { usesVolume, volumeLabel } from '../../../protocol/task-volumes.ts'
 import { isTerminal, type TaskState, type TaskStatus } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type Framework, isPartitionAware, type MasterState, type Task } from './state.ts'
@@ -17,6 +18,14 @@ export function masterStatus(taskId: string, state: TaskState, cx: Context): Tas
 /** `aware` for frameworks with PARTITION_AWARE, otherwise TASK_LOST. */
 export function stateForFramework(framework: Framework, aware: TaskState): TaskState {
   return isPartitionAware(framework) ? aware : 'TASK_LOST'
+}
+
+/** Statuses have no resources, so a restarted scheduler could not tell which tasks it may replace. */
+export function volumeMark(state: MasterState, task: Task | undefined): Pick<TaskStatus, 'labels'> {
+  if (task === undefined) return {}
+  const executors = state.agents.get(task.agent_id.value)?.executors.get(task.framework_id.value)
+  const executor = task.executor_id && executors?.get(task.executor_id.value)
+  return usesVolume(task, executor) ? { labels: { labels: [{ key: volumeLabel }] } } : {}
 }
 
 /** Names a task to an agent, which must choose its last state if the launch never arrived. */

@@ -24,7 +24,7 @@ import { count, counterNames } from './counters.ts'
 import { announce, sendStatus } from './events.ts'
 import { holdsResources, taskShares } from './shares.ts'
 import { type Agent, type Framework, type MasterState, type Task, toTimeInfo } from './state.ts'
-import { masterStatus, stateForFramework } from './statuses.ts'
+import { masterStatus, stateForFramework, volumeMark } from './statuses.ts'
 import { open } from './write.ts'
 
 /** Adds a task to its agent and to the active tasks of its framework. */
@@ -153,6 +153,7 @@ export function declareTask(
     agent_id: task.agent_id,
     ...(task.executor_id !== undefined && { executor_id: task.executor_id }),
     ...(unreachableMs !== undefined && { unreachable_time: toTimeInfo(unreachableMs) }),
+    ...(next === 'TASK_UNREACHABLE' && volumeMark(state, task)),
   }
   sendStatus(state, framework, status, cx)
   enterStatus(state, task, status, next, cx)

@@ -7,11 +7,17 @@ import {
   type TaskState,
   type TaskStatus,
 } from '../../../protocol/v1/index.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import { isOfEarlierMaster } from '../books/agents.ts'
 import { sendStatus } from '../books/events.ts'
 import { type Framework, isActive, isAwaited, type MasterState, type Task } from '../books/state.ts'
-import { lastReportedState, masterStatus, stateForFramework } from '../books/statuses.ts'
+import {
+  lastReportedState,
+  masterStatus,
+  stateForFramework,
+  volumeMark,
+} from '../books/statuses.ts'
 
 type Named = CallOf<'RECONCILE'>['reconcile']['tasks'] & object
 
@@ -77,7 +83,7 @@ function* answers(
   if (tasks.length === 0) {
     for (const task of framework.tasks.values()) {
       if (isOver()) return
-      const status = knownStatus(task, cx)
+      const status = knownStatus(state, task, cx)
       if (status !== undefined) sendStatus(state, framework, status, cx)
       yield
     }
@@ -105,16 +111,16 @@ export function reconcileTask(
   const status =
     task === undefined
       ? unknownTaskStatus(state, framework, taskId, agentId?.value, cx)
-      : knownStatus(task, cx)
+      : knownStatus(state, task, cx)
   if (status !== undefined) sendStatus(state, framework, status, cx)
 }
 
 /** No answer if the framework does not know yet that the task ended: the agent will report it. */
-function knownStatus(task: Task, cx: Context): TaskStatus | undefined {
+function knownStatus(state: MasterState, task: Task, cx: Context): TaskStatus | undefined {
   const told = lastReportedState(task)
   if (told === undefined) return undefined
   const last = task.statuses?.at(-1)
-  // The final status may have been lost, so its reason is repeated.
+  // The final status may have been lost, so its details are repeated.
   const why = isTerminal(told) && last?.state === told ? last : undefined
   return {
     ...masterStatus(task.task_id.value, told, cx),
@@ -125,6 +131,9 @@ function knownStatus(task: Task, cx: Context): TaskStatus | undefined {
     ...(last?.healthy !== undefined && { healthy: last.healthy }),
     ...(last?.check_status !== undefined && { check_status: last.check_status }),
     ...(last?.container_status !== undefined && { container_status: last.container_status }),
+    ...(isTerminal(told)
+      ? defined({ labels: why?.labels, usage: why?.usage })
+      : volumeMark(state, task)),
   }
 }
 
@@ -152,7 +161,8 @@ function unknownTaskStatus(
   const unreachable = state.registry.unreachable.get(agentId)
   if (unreachable !== undefined) {
     const unreachable_time = { nanoseconds: unreachable.nanoseconds }
-    return { ...answer('TASK_UNREACHABLE', 'the agent is unreachable'), unreachable_time }
+    const mark = volumeMark(state, framework.unreachable.get(taskId))
+    return { ...answer('TASK_UNREACHABLE', 'the agent is unreachable'), unreachable_time, ...mark }
   }
   if (state.registry.gone.has(agentId))
     return answer('TASK_GONE_BY_OPERATOR', 'an operator marked the agent as gone')

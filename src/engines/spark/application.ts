@@ -91,6 +91,7 @@ export async function runApplication(submission: Submission, channel: Channel): 
     },
   })
   const { driver: master, frameworkId } = connected
+  master.useRawStatuses()
 
   let addresses = addressesOf(submission.agents)
   let listedMs = performance.now()

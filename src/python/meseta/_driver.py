@@ -4,22 +4,26 @@ import asyncio
 import inspect
 import os
 import re
-import signal
-import threading
 import time
+from collections import deque
 from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from itertools import batched
 from pathlib import Path
 from types import MappingProxyType
 
+from . import _launches, _running
 from ._broker import Broker
+from ._launches import Launch, Refusal
 from ._login import Login
 from ._messages import Document, log
 from ._offers import Need, Offer, OfferReader, request_for
 from ._old_tasks import OldTasks
+from ._questions import PASSING_SECONDS, Questions
 from ._session import Session
 from ._tasks import KnownTasks, Status, status_of
 
 RECONCILE_PART = 1000
+OPEN_OPERATIONS = ("OPERATION_PENDING", "OPERATION_RECOVERING", "OPERATION_UNREACHABLE")
 # Calls are sent only while the event loop is free, so a backlog of events must let it run.
 BUSY_SECONDS_MAX = 0.005
 
@@ -75,6 +79,7 @@ class Driver:
         role: str | None = None,
         user: str | None = None,
         failover_timeout: float = 60,
+        lost_after_seconds: float = 30,
         tasks: Mapping[str, str] | None = None,
         capabilities: Iterable[str] = (),
         info: Document | None = None,
@@ -87,6 +92,9 @@ class Driver:
         for attribute in dir(scheduler):
             if attribute.startswith("on_") and not hasattr(Scheduler, attribute):
                 log.warning("the driver never calls %s: is its name misspelled?", attribute)
+        if not isinstance(lost_after_seconds, int | float) or not lost_after_seconds >= 0:
+            expected = "a number from 0 up or math.inf"
+            raise ValueError(f"lost_after_seconds must be {expected}, not {lost_after_seconds!r}")
         env = os.environ
         self._scheduler = scheduler
         self._info: Document = {
@@ -112,7 +120,10 @@ class Driver:
         self._login = Login(servers, credentials, cluster or env.get("MESETA_CLUSTER") or None)
         self._broker = Broker(self._login, self._login.cluster, framework_id)
         self._session = Session(self._broker, self._subscription)
-        self._tasks = KnownTasks()
+        self._tasks = KnownTasks(lost_after_seconds)
+        self._operations = Questions("operation_id")
+        self._refused: deque[tuple[Status, bool]] = deque()
+        """Tasks that never reached the master, and whether each has its id to itself."""
         for task_id, agent_id in (tasks or {}).items():
             self._tasks.add(task_id, agent_id, 0)
         self._old_tasks = OldTasks(may_exist=framework_id is not None)
@@ -136,27 +147,11 @@ class Driver:
         return MappingProxyType(self._tasks.states)
 
     def run(self) -> None:
-        """Runs `serve` in a new event loop. SIGINT and SIGTERM close the driver, and exit."""
-        received = []
+        """Runs `serve` in a new event loop. SIGINT and SIGTERM close the driver, and exit.
 
-        async def main() -> None:
-            serving = asyncio.create_task(self.serve())
-
-            def stop(number: int) -> None:
-                received.append(number)
-                serving.cancel()
-
-            if threading.current_thread() is threading.main_thread():
-                for number in (signal.SIGINT, signal.SIGTERM):
-                    asyncio.get_running_loop().add_signal_handler(number, stop, number)
-            await serving
-
-        try:
-            asyncio.run(main())
-        except asyncio.CancelledError:
-            if not received:
-                raise
-            raise SystemExit(128 + received[0]) from None
+        In a notebook, that loop has its own thread, and an interrupt closes the driver.
+        """
+        _running.run(self.serve)
 
     async def serve(self) -> None:
         """Returns after `teardown` or `close`. Raises MesetaError, or what a callback raises."""
@@ -218,21 +213,19 @@ class Driver:
     def accept(
         self, offers: Sequence[Offer], operations: Iterable[Document], *, refuse_seconds: float = 5
     ) -> None:
-        """Applies operations to offers of one agent, and declines the rest."""
-        body = {
+        """Applies operations to offers of one agent, and declines the rest.
+
+        A task that is malformed or too large ends with TASK_ERROR, and the others start.
+        """
+        body: Document = {
             "offer_ids": [{"value": offer.id} for offer in offers],
             "operations": list(operations),
             "filters": {"refuse_seconds": refuse_seconds},
         }
-        agent_id, task_ids = offers[0].agent_id, _task_ids_in(body)
-        if len(set(task_ids)) < len(task_ids) or any(
-            each in self._tasks.states for each in task_ids
-        ):
-            raise ValueError(f"one of these task ids is in use: {', '.join(task_ids)}")
-        # If the call is lost, reconciliation reports the tasks as gone.
-        self._session.send("ACCEPT", body)
-        for task_id in task_ids:
-            self._tasks.add(task_id, agent_id, self._session.now)
+        self._accept(body)
+        for operation in body["operations"]:
+            if isinstance(operation, dict) and (name := _launches.id_of(operation, "id")):
+                self._operations.plan(name, offers[0].agent_id, self._session.now + PASSING_SECONDS)
 
     def decline(self, offers: Offer | Iterable[Offer], *, refuse_seconds: float = 5) -> None:
         """The resources are not offered again for `refuse_seconds`, or until you want more."""
@@ -251,8 +244,61 @@ class Driver:
         """Sends any other call of the scheduler API, once. The log has a refusal."""
         if kind == "SUBSCRIBE":
             raise ValueError("the driver subscribes by itself")
-        if not self._session.send(kind, body):
+        if kind == "RECONCILE":
+            self._tasks.note_asked()
+        if kind == "ACCEPT":
+            self._accept(body or {})
+        elif not self._session.send(kind, body):
             log.warning("dropped %s: the framework is not subscribed", kind)
+
+    def _accept(self, body: Document) -> None:
+        namesakes = [
+            Refusal(launch, problem)
+            for launch in _launches.launches_in(body)
+            if (problem := self._record(launch))
+        ]
+        body = self._refuse(body, namesakes, are_known=False)
+        # If the call is lost, reconciliation reports the tasks as gone.
+        try:
+            self._session.send("ACCEPT", body)
+        except _launches.UNENCODABLE:
+            self._send_part(body)
+
+    def _record(self, launch: Launch) -> str | None:
+        """Records the tasks of a launch, or returns why their ids cannot be used."""
+        ids = [_launches.id_of(task, "task_id") for task in launch.tasks]
+        for at, task_id in enumerate(ids):
+            if self._tasks.is_taken(task_id) or task_id in ids[:at]:
+                advice = "choose a new id"
+                return f"task.task_id: '{task_id}' belongs to a task that may still run; {advice}"
+        for task_id, task in zip(ids, launch.tasks, strict=True):
+            agent_id = _launches.id_of(task, "agent_id")
+            self._tasks.add(task_id, agent_id, self._session.now, launch.has_volume(task))
+        return None
+
+    def _send_part(self, body: Document) -> None:
+        try:
+            refusals = list(_launches.unsendable(body, self._broker.max_payload))
+            body = self._refuse(body, refusals)
+            # The dropped tasks need the rest of the offer again.
+            if any(each.state == "TASK_DROPPED" for each in refusals):
+                body = {**body, "filters": {"refuse_seconds": 0}}
+            self._session.send("ACCEPT", body)
+        except _launches.UNENCODABLE as error:
+            self._drop_accept(body, str(error))
+
+    def _drop_accept(self, body: Document, message: str) -> None:
+        log.error("failed to accept offers: %s", message)
+        self._session.send("DECLINE", {"offer_ids": body.get("offer_ids", [])}, wants_answer=False)
+        self._refuse(body, [Refusal(each, message) for each in _launches.launches_in(body)])
+
+    def _refuse(
+        self, body: Document, refusals: list[Refusal], *, are_known: bool = True
+    ) -> Document:
+        """Returns the call without these launches. The author learns of them after the callback."""
+        for refusal in refusals:
+            self._refused.extend((status_of(each), are_known) for each in refusal.statuses())
+        return _launches.without(body, (each.launch for each in refusals))
 
     def _subscription(self) -> Document:
         roles = self._info.get("roles") or [self._info["role"]]
@@ -283,9 +329,21 @@ class Driver:
         rested_at = time.monotonic()
         while (event := await self._session.next()) is not None:
             await self._handle(event)
+            await self._report_refused()
             if time.monotonic() - rested_at > BUSY_SECONDS_MAX:
                 await asyncio.sleep(0)
                 rested_at = time.monotonic()
+
+    async def _report_refused(self) -> None:
+        # Only those so far: a callback that launches a wrong task again must not block the loop.
+        for _ in range(len(self._refused)):
+            if self._session.is_ending:
+                return
+            status, is_known = self._refused.popleft()
+            if is_known:
+                await self._on_status(status)
+            else:
+                await _finished(self._scheduler.on_update(self, status))
 
     async def _handle(self, event: Document) -> None:
         scheduler, session = self._scheduler, self._session
@@ -307,7 +365,8 @@ class Driver:
                 log.info("subscribed as %s", self.framework_id)
                 self._reader = OfferReader()
                 self._old_tasks.begin(session.now)
-                self._tasks.doubt_all()
+                self._tasks.questions.doubt_all()
+                self._operations.doubt_all()
                 self._reconcile()
                 # The answer to SUBSCRIBE does not check the needs, and they may have changed since.
                 if self._wanted is not None:
@@ -320,14 +379,19 @@ class Driver:
                 if self._old_tasks.held.pop(offer_id, None) is None:
                     await _finished(scheduler.on_rescinded(self, offer_id))
             case "UPDATE_OPERATION_STATUS":
-                await _finished(scheduler.on_event(self, event))
                 status = event["update_operation_status"]["status"]
+                self._record_operation(status)
+                await _finished(scheduler.on_event(self, event))
                 if "uuid" in status:
                     ids = {
                         key: status[key] for key in ("agent_id", "operation_id") if key in status
                     }
                     body = {**ids, "uuid": status["uuid"]["value"]}
                     session.send("ACKNOWLEDGE_OPERATION_STATUS", body, wants_answer=False)
+            case "FAILURE" if "executor_id" not in event["failure"]:
+                self._tasks.questions.repeat_unanswered()
+                self._operations.repeat_unanswered()
+                await _finished(scheduler.on_event(self, event))
             case "CALL_DROPPED":
                 _log_dropped(event["call_dropped"])
                 await _finished(scheduler.on_event(self, event))
@@ -336,10 +400,19 @@ class Driver:
 
     def _reconcile(self) -> None:
         now = self._session.now
-        due = self._tasks.questions(now)
-        parts = [due[at : at + RECONCILE_PART] for at in range(0, len(due), RECONCILE_PART)]
-        for tasks in parts + self._old_tasks.questions(now):
+        parts = batched(self._tasks.questions.due(now), RECONCILE_PART, strict=False)
+        for tasks in (*parts, *self._old_tasks.questions(now)):
             self._session.send("RECONCILE", {"tasks": tasks}, wants_answer=False)
+        for part in batched(self._operations.due(now), RECONCILE_PART, strict=False):
+            self._session.send("RECONCILE_OPERATIONS", {"operations": part}, wants_answer=False)
+
+    def _record_operation(self, status: Document) -> None:
+        name = _launches.id_of(status, "operation_id")
+        if name and status["state"] in OPEN_OPERATIONS:
+            agent_id = _launches.id_of(status, "agent_id")
+            self._operations.plan(name, agent_id, self._session.now + PASSING_SECONDS)
+        else:
+            self._operations.cancel(name)
 
     async def _offer(self, offers: list[Offer]) -> None:
         if offers := self._old_tasks.admit(offers, self._session.now):
@@ -347,14 +420,15 @@ class Driver:
 
     async def _on_status(self, status: Status) -> None:
         if status.task_id == self._old_tasks.last_id:
-            self._old_tasks.are_known = True
+            # The questions go on until the author has the ends of the old tasks.
+            self._old_tasks.are_known |= not self._tasks.awaits_end
             await self._offer([])
             return
-        is_news = self._tasks.record(status, self._session.now)
+        news = self._tasks.record(status, self._session.now)
         if kill := self._tasks.kill_for(status):
             self._session.send("KILL", kill)
-        if is_news:
-            await _finished(self._scheduler.on_update(self, status))
+        if news is not None:
+            await _finished(self._scheduler.on_update(self, news))
         if "uuid" in status.document:
             body = {key: status.document[key] for key in ("agent_id", "task_id", "uuid")}
             self._session.send("ACKNOWLEDGE", body, wants_answer=False)
@@ -367,17 +441,31 @@ class Driver:
                 if request == request_for(need, request.get("count")):
                     await _finished(self._scheduler.on_unsatisfiable(self, need, each["reason"]))
         code = error.get("code")
+        if kind == "ACCEPT" and code == "INVALID_MESSAGE":
+            self._repeat_accept(call["accept"], error)
+        elif kind == "ACCEPT" and code == "NO_LEADER":
+            self._decline((each["value"] for each in call["accept"]["offer_ids"]), 5)
         # After these, a new subscription or the status of a task says what has happened.
-        if code not in (None, "NO_LEADER", "OFFER_STALE"):
+        elif code not in (None, "NO_LEADER", "OFFER_STALE"):
             log.error("the master refused %s: %s", kind, error["message"])
-        if kind != "ACCEPT" or code not in ("INVALID_MESSAGE", "NO_LEADER"):
+
+    def _repeat_accept(self, body: Document, error: Document) -> None:
+        """A malformed call has no effect, so its offers are still good for its correct tasks."""
+        refusals = _launches.malformed(body, error)
+        if not refusals:
+            self._drop_accept(body, error["message"])
             return
-        self._decline((each["value"] for each in call["accept"]["offer_ids"]), 5)
-        # The master reports invalid tasks only in a well-formed call.
-        for task_id in _task_ids_in(call["accept"]) if code == "INVALID_MESSAGE" else ():
-            refusal = {"state": "TASK_ERROR", "reason": "REASON_TASK_INVALID", **error}
-            if not self._session.is_ending:
-                await self._on_status(status_of({**refusal, "task_id": {"value": task_id}}))
+        body = self._refuse(body, refusals)
+        # The master has answered the kill of a task that it did not know yet.
+        kills = [
+            kill
+            for launch in _launches.launches_in(body)
+            for task in launch.tasks
+            if (kill := self._tasks.kill_of(_launches.id_of(task, "task_id")))
+        ]
+        self._session.send("ACCEPT", body)
+        for kill in kills:
+            self._session.send("KILL", kill)
 
 
 def _log_dropped(dropped: Document) -> None:
@@ -386,17 +474,6 @@ def _log_dropped(dropped: Document) -> None:
     write = log.warning if is_mistake else log.info
     what = "ignored a part of" if dropped.get("partial") else "dropped"
     write("the master %s %s: %s", what, dropped.get("call", "a call"), dropped["message"])
-
-
-def _task_ids_in(accept: Document) -> list[str]:
-    tasks = []
-    for operation in accept["operations"]:
-        tasks += operation.get("launch", {}).get("task_infos", ())
-        tasks += operation.get("launch_group", {}).get("task_group", {}).get("tasks", ())
-    ids = [task.get("task_id") for task in tasks]
-    if not all(isinstance(each, dict) and isinstance(each.get("value"), str) for each in ids):
-        raise ValueError('each task needs an id in the form {"task_id": {"value": "a text"}}')
-    return [each["value"] for each in ids]
 
 
 async def _finished(result: Done) -> None:

@@ -94,9 +94,8 @@ class OnCluster(unittest.IsolatedAsyncioTestCase):
 
     async def test_a_malformed_launch_ends_the_task_and_names_the_field(self):
         driver = self.start()
-        with self.assertLogs("meseta", "ERROR"):
-            await self.launch(driver, "true", labels="wrong")
-            status = await self.reach("TASK_ERROR")
+        await self.launch(driver, "true", labels="wrong")
+        status = await self.reach("TASK_ERROR")
         self.assertIn("labels", status.message)
         self.assertFalse(status.is_lost)
 
@@ -118,8 +117,8 @@ class OnCluster(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(MesetaError) as raised:
             await first
         self.assertEqual(raised.exception.code, "FRAMEWORK_FAILED_OVER")
-        with self.assertRaisesRegex(ValueError, "in use"):
-            second.launch(offer, [offer.task(NEED, "true", task_id=task_id)])
+        second.launch(offer, [offer.task(NEED, "true", task_id=task_id)])
+        self.assertIn("choose a new id", (await self.reach("TASK_ERROR")).message)
         second.kill(task_id, grace_seconds=0.5)
         await self.reach("TASK_KILLED")
 

@@ -12,11 +12,11 @@ def status(state, uuid=None):
 
 class Statuses(unittest.TestCase):
     def setUp(self):
-        self.tasks = KnownTasks()
+        self.tasks = KnownTasks(30)
         self.tasks.add("t", "a1", 0)
 
     def news(self, *statuses):
-        return [self.tasks.record(each, 0) for each in statuses]
+        return [self.tasks.record(each, 0) is not None for each in statuses]
 
     def test_repetitions_are_not_news_but_a_change_of_health_is(self):
         first, healthy = status("RUNNING", b"1"), status("RUNNING", b"2")
@@ -45,10 +45,10 @@ class Statuses(unittest.TestCase):
 
     def test_questions_are_repeated_with_growing_pauses_until_the_answer(self):
         self.assertEqual(
-            [now for now in range(31) if self.tasks.questions(now)], [15, 16, 18, 22, 30]
+            [now for now in range(31) if self.tasks.questions.due(now)], [15, 16, 18, 22, 30]
         )
         self.tasks.record(status("RUNNING"), 31)
-        self.assertEqual(self.tasks.questions(900), [])
-        self.tasks.doubt_all()
+        self.assertEqual(self.tasks.questions.due(900), [])
+        self.tasks.questions.doubt_all()
         named = {"task_id": {"value": "t"}, "agent_id": {"value": "a1"}}
-        self.assertEqual(self.tasks.questions(900), [named])
+        self.assertEqual(self.tasks.questions.due(900), [named])

@@ -90,6 +90,7 @@ export class Framework {
           user: 'nobody',
           roles: [role],
           failover_timeout: 3600,
+          checkpoint: false,
           capabilities,
         },
         offerCacheSize,
@@ -118,6 +119,7 @@ export class Framework {
         },
       },
       (driver) => {
+        driver.useRawStatuses()
         this.#driver = driver
       },
     )

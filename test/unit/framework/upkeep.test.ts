@@ -2,6 +2,7 @@ import { decode } from '../../../protocol/codec.ts'
 import { Driver } from '../../../src/framework/driver.ts'
 import { KnownOperations } from '../../../src/framework/known-operations.ts'
 import { KnownTasks } from '../../../src/framework/known-tasks.ts'
+import { ReportedTasks } from '../../../src/framework/reported-tasks.ts'
 import { startUpkeep } from '../../../src/framework/upkeep.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -15,7 +16,7 @@ test('the acknowledgement of an end does not overtake a question about the task'
     publish: (_subject, data) => sent.push(decode(data).value.value.type),
   }
   const [tasks, operations] = [new KnownTasks(), new KnownOperations()]
-  const driver = new Driver(cx, 'f', 'call', tasks, operations)
+  const driver = new Driver(cx, 'f', 'call', tasks, operations, new ReportedTasks(true))
   driver.attach(
     (turn) => mailbox.push(turn),
     () => {},

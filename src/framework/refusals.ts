@@ -1,0 +1,85 @@
+/**
+ * Takes the launches out of an ACCEPT that would make the whole call fail: malformed ones, and those
+ * that do not fit into a message. Their tasks get a final status from the SDK.
+ */
+import { encode } from '../../protocol/codec.ts'
+import { fieldOf, type Launch, launchesIn } from '../../protocol/launches.ts'
+import type { CallOf } from '../../protocol/scheduler.ts'
+import { clipped } from '../../protocol/sizes.ts'
+import type { TaskStatus } from '../../protocol/v1/status.ts'
+
+export type Accept = CallOf<'ACCEPT'>
+
+export interface Refusal {
+  readonly launch: Launch
+  /** TASK_DROPPED if the same launch may succeed in another call. */
+  readonly state: 'TASK_ERROR' | 'TASK_DROPPED'
+  readonly message: string
+}
+
+/** Room for the stream's id, and for the lengths of lists. */
+const RESERVE_BYTES = 256
+
+/** In plain JavaScript, an id may have any form. A status must still name the task. */
+export function idOf(task: unknown, field: 'task_id' | 'agent_id'): string {
+  const id = fieldOf(task, field, 'value') ?? fieldOf(task, field)
+  return typeof id === 'object' ? '' : String(id ?? '')
+}
+
+/** @param problemOf says why a launch is wrong, if it is */
+export function refusalsOf(
+  { accept }: Accept,
+  problemOf: (launch: Launch) => string | undefined,
+): Refusal[] {
+  return [...launchesIn(accept.operations)].flatMap((launch) => {
+    const message = problemOf(launch)
+    return message === undefined ? [] : { launch, state: 'TASK_ERROR', message }
+  })
+}
+
+/** The launches that must go, so that the call fits. An offer can be accepted only once. */
+export function excessOf(call: Accept, bytesMax: number): Refusal[] {
+  const launches = [...launchesIn(call.accept.operations)]
+  const room = bytesMax - RESERVE_BYTES - encode(without(call, launches)).length
+  let left = room
+  return launches.flatMap((launch): Refusal[] => {
+    const size = encode(launch.document as object).length
+    if (size <= left) {
+      left -= size
+      return []
+    }
+    const limit = `the broker's limit of ${bytesMax} bytes for a call`
+    const what = launch.task === undefined ? 'group' : 'task'
+    const tooLarge = `the ${what} has ${size} bytes, which exceeds ${limit}; put its data into a file`
+    const tooMany = `the tasks of this launch together exceed ${limit}; launch this one again`
+    return size > room
+      ? [{ launch, state: 'TASK_ERROR', message: tooLarge }]
+      : [{ launch, state: 'TASK_DROPPED', message: tooMany }]
+  })
+}
+
+export function without(call: Accept, launches: readonly Launch[]): Accept {
+  if (launches.length === 0) return call
+  const gone = new Set(launches.map(({ operation, task }) => `${operation}.${task ?? ''}`))
+  const operations = (call.accept.operations ?? []).flatMap((operation, at) => {
+    if (gone.has(`${at}.`)) return []
+    const tasks = operation?.launch?.task_infos
+    if (!Array.isArray(tasks)) return operation
+    const task_infos = tasks.filter((_, task) => !gone.has(`${at}.${task}`))
+    return { ...operation, launch: { task_infos } }
+  })
+  return { ...call, accept: { ...call.accept, operations } }
+}
+
+/** What the master would report. */
+export function statusesOf({ launch, state, message }: Refusal): TaskStatus[] {
+  const invalid = launch.task === undefined ? 'REASON_TASK_GROUP_INVALID' : 'REASON_TASK_INVALID'
+  return launch.tasks.map((task) => ({
+    task_id: { value: idOf(task, 'task_id') },
+    agent_id: { value: idOf(task, 'agent_id') },
+    state,
+    source: 'SOURCE_MASTER',
+    ...(state === 'TASK_ERROR' && { reason: invalid }),
+    message: clipped(message),
+  }))
+}
