@@ -8,6 +8,8 @@ export type Document = ServiceDocument | JobDocument
 export interface Defaults {
   /** The user of its framework. */
   readonly user: string
+  /** The service is known to belong to no team. */
+  readonly isOutsideTeams?: boolean
 }
 
 export interface FormerDefault {
