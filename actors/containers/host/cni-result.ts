@@ -4,7 +4,7 @@ import { withoutPrefix } from './networks.ts'
 
 export interface PluginResult {
   /** Those without a `sandbox` are on the host. */
-  readonly interfaces?: ReadonlyArray<{ readonly sandbox?: string }> | null
+  readonly interfaces?: ReadonlyArray<{ readonly name?: string; readonly sandbox?: string }> | null
   readonly ips?: ReadonlyArray<{
     readonly address: string
     readonly gateway?: string
