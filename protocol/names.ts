@@ -154,7 +154,8 @@ export const ReportRefusals = member(
     }),
   },
 )
-export type Refusal = Static<typeof ReportRefusals.body>['report_refusals']['refusals'][number]
+export type HostReport = Static<typeof ReportRefusals.body>['report_refusals']
+export type Refusal = HostReport['refusals'][number]
 
 export const validateNamesCall = validator([GetNames, ReportRefusals], { noun: 'call' })
 export const validateNamesEvent = validator([NamesChanged], { noun: 'event' })

@@ -58,7 +58,8 @@ export function createParts(
   ]
   const isRouted = (port: number): boolean => isRoutedPort(services, port)
   const placement = createPlacement(core, { data, hooks, isRouted })
-  const services = createServices(core, { data, secrets, placement })
+  const names = new Names(core)
+  const services = createServices(core, { data, names, secrets, placement })
   const jobs = { ...core, files, placement }
-  return { data, files, logins, names: new Names(core), secrets, placement, services, jobs }
+  return { data, files, logins, names, secrets, placement, services, jobs }
 }

@@ -89,6 +89,7 @@ export class QueueModel {
       pending: Array.from({ length: count }, (_, index) => ({ index, version: 1 })),
       members: [],
       place: template.place,
+      access: {},
       killGrace: undefined,
       together: kind === 'gang',
       timeLimit: limit,

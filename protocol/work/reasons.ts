@@ -79,6 +79,8 @@ export const reasonCodes = {
   UPDATE_AWAITS_ROOM:
     'an update ends an instance whose successor needs more than its {host} has free',
   NEVER_STARTS: 'its schedule, its scale or its ulimits may keep it from starting',
+  RULES_NOT_ENFORCED: 'the rules between tasks do not hold on a {host}, or for its user',
+  ACCESS_UNCHANGED: 'its reachable_from, or an entry of it, has no effect',
   OTHER_OWNER: 'it replaces the document of another login',
 } as const
 

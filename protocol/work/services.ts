@@ -1,10 +1,12 @@
 /** The scheduler's calls about services (work.ts). */
+
 import Type, { type Static } from 'typebox'
 import { answered } from '../calls.ts'
 import { member } from '../family.ts'
 import { list } from '../paging.ts'
 import { PROXY_ADDRESSES_MAX, Route, ShadowedRoute, UNSERVED_MAX, UnservedPort } from '../routes.ts'
 import { Double, mapOf, named, Uint32 } from '../schema.ts'
+import { NetworkPolicy } from '../v1/network-policy.ts'
 import { Digest } from '../v1/resources.ts'
 import { author } from './apply.ts'
 import { EntityMetrics } from './entity-metrics.ts'
@@ -197,6 +199,16 @@ const serviceDetails = Type.Object({
 })
 export type ServiceDetails = Static<typeof serviceDetails>
 
+const serviceAccess = Type.Object({
+  team: Type.Optional(Type.String()),
+  policy: NetworkPolicy,
+  /** The teams and projects whose connections hosts have refused in the last 10 minutes, the latest first. */
+  refused: Type.Array(Type.Object({ from: Type.String(), last: Double })),
+})
+/** Who may connect to a service. */
+export interface ServiceAccess extends Static<typeof serviceAccess> {}
+export const ServiceAccess = named<ServiceAccess>('Work.ServiceAccess', serviceAccess)
+
 export const GetService = answered(
   'GET_SERVICE',
   'One service with its document.',
@@ -212,6 +224,8 @@ export const GetService = answered(
       failures: Type.Optional(Type.Array(ServiceFailure)),
       /** By index. Absent: none. */
       completed: Type.Optional(Type.Array(ServiceCompletion)),
+      /** Absent: it has no ports, or is outside teams and projects. */
+      access: Type.Optional(ServiceAccess),
       ...serviceDetails.properties,
     }),
   },

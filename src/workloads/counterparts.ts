@@ -17,6 +17,7 @@ const words: Readonly<Record<string, readonly string[]>> = {
   mem: ['memory', 'ram'],
   gpus: ['gpu'],
   net: ['network', 'networkMode', 'networks'],
+  reachable_from: ['networkPolicy', 'ingress', 'intentions', 'allowFrom'],
   env: ['environment', 'environmentVariables', 'variables'],
   after: ['dependencies', 'dependsOn', 'parents'],
   place: ['constraints', 'constraint', 'nodeSelector', 'affinity'],

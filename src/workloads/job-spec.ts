@@ -1,4 +1,5 @@
 /** The document of a job (spec.ts). */
+
 import { ok } from '../../protocol/result.ts'
 import { sentFileOf } from '../../protocol/work/files.ts'
 import { jobBackup } from './backup.ts'
@@ -20,6 +21,7 @@ import {
 import { headroom } from './headroom.ts'
 import { validateSize } from './limits.ts'
 import { withNodeMemory } from './module.ts'
+import { projectNetworks, validateProjectNetworks } from './project-networks.ts'
 import { schedule, zone } from './schedule-syntax.ts'
 import { jobStorage, validateStorage } from './storage.ts'
 import { handling, name, template, validateTemplate } from './task-spec.ts'
@@ -62,6 +64,8 @@ export const job = withRule(
       ...handling,
       storage: optional(jobStorage),
       backup: optional(jobBackup),
+      /** The networks that it joins in its Compose file. */
+      project_networks: optional(projectNetworks),
       /** When it runs: one of these, or only on request. */
       schedule: optional(schedule),
       after: withDefault(after, []),
@@ -102,6 +106,7 @@ export const job = withRule(
     return (
       validateTimeLimit(document) ??
       validateTemplate(document) ??
+      validateProjectNetworks(document) ??
       validateStorage(document) ??
       validateSize(document)
     )

@@ -1,4 +1,5 @@
 /** The document of a service (spec.ts). */
+
 import type { Result } from '../../protocol/result.ts'
 import { backup, validateBackup } from './backup.ts'
 import { type Budget, limit } from './budget.ts'
@@ -22,6 +23,8 @@ import { lifecycle, validateLifecycle } from './lifecycle.ts'
 import { validateSize } from './limits.ts'
 import { isTable } from './literal.ts'
 import { stateReplicas, validateState, withNodeMemory } from './module.ts'
+import { projectNetworks, validateProjectNetworks } from './project-networks.ts'
+import { reachableFrom } from './reachable-from.ts'
 import { scale } from './scale.ts'
 import { defaultSurge } from './shared-files.ts'
 import { namedStorage, ownStorage, storage, validateStorage } from './storage.ts'
@@ -73,6 +76,10 @@ const fields = table({
   mode: optional(oneOf('replicated', 'global')),
   /** More names by which the tasks of its role reach it. */
   aliases: optional(list(text(`a name: ${NAME_TAKES}, or several joined by "."`, ALIAS))),
+  /** The other teams and projects that may connect to it. */
+  reachable_from: optional(reachableFrom),
+  /** The networks that it joins in its Compose file. */
+  project_networks: optional(projectNetworks),
   /** Adjusts the count to the load, or to the demand of an engine. */
   scale: optional(scale),
   /** How clients reach it through proxies. */
@@ -118,6 +125,7 @@ export const service = withRule(
   { ...normalized(withNodeMemory(fields), withSurge), fields: fields.fields },
   (document) =>
     validateTemplate(document) ??
+    validateProjectNetworks(document) ??
     validateStorage(document) ??
     validateCanaries(document) ??
     validateMode(document) ??

@@ -144,6 +144,8 @@ const instance = {
   ports: { host: needs<unknown>('offer'), to: free, service: free, protocol: free, private: free },
   net: free,
   all_ports: free,
+  // A shared network opens nothing to another team.
+  project_networks: { own: free, shared: free, internal: free },
   hostname: free,
   domainname: free,
   extra_hosts: free,
@@ -187,6 +189,7 @@ export const serviceFieldsOfTeams: Classification<ServiceDocument> = {
   count: free,
   mode: free,
   aliases: free,
+  reachable_from: free,
   state_replicas: free,
   after: { service: free, on: free },
   restart: free,

@@ -104,7 +104,7 @@ class Names {
     for (let index = 0; index < size; index++) names.set(index, 1)
     const probe = await names.world.probe(await names.world.start('scheduler'))
     names.#turn = (run) => probe.turn(run)
-    await probe.turn((cx) => names.published.serve(cx, entriesPerSecond))
+    await probe.turn((cx) => names.published.serve(cx, () => {}, entriesPerSecond))
     names.world.broker.drop(({ to, data }) => {
       if (to === undefined) return false
       const decoded = decode(data)

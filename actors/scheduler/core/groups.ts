@@ -3,6 +3,7 @@
 import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { Digests } from '../../../src/workloads/images.ts'
+import type { PolicySettings } from '../../../src/workloads/network-policy.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
 import type { TaskTimeLimit } from '../../../src/workloads/time-limit.ts'
 import type { TaskRecord } from './task-records.ts'
@@ -20,6 +21,8 @@ export interface TaskGroup {
   /** Its tasks. Launching adds to them. */
   readonly members: TaskRecord[]
   readonly place: Place
+  /** What its document says about connections. */
+  readonly access: PolicySettings
   readonly killGrace: number | undefined
   /** How long a draining agent waits for the replacement of a task, s; default: 0. */
   readonly drainDelay?: number

@@ -142,7 +142,9 @@ interface HasNames {
   /** Whether hosts need the table of names for it. */
   isNamed(): boolean
   namedInstances?(): number
-  nameEntries?(): NameEntry[]
+  /** Whether hosts need the table to close its ports, or to know its project. */
+  hasPolicy?(team: string | undefined): boolean
+  nameEntries?(team: string | undefined): NameEntry[]
   /** Whether the task can serve requests. */
   isReady?(task: TaskRecord): boolean
 }

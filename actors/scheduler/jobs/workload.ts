@@ -273,6 +273,7 @@ export class JobWorkload implements Workload {
       waiting: progressOf(run).waiting,
       members: run.members,
       place: document.place,
+      access: document,
       killGrace: document.kill_grace,
       together: document.together,
       submittedMs: run.due_ms,

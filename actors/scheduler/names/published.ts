@@ -1,6 +1,11 @@
 /** The entries that agents should have, and the answers to those that read them. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import { NAME_BUCKETS, type NameEntry, validateNamesCall } from '../../../protocol/names.ts'
+import {
+  type HostReport,
+  NAME_BUCKETS,
+  type NameEntry,
+  validateNamesCall,
+} from '../../../protocol/names.ts'
 import { err } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { bucketOf, digestOf, toggleDigest } from '../../../src/names/digests.ts'
@@ -54,14 +59,18 @@ export class PublishedNames {
   }
 
   /** Answers agents until the scheduler's actor ends. */
-  serve(cx: Context, entriesPerSecond = ENTRIES_PER_SECOND): void {
+  serve(
+    cx: Context,
+    onReport: (report: HostReport) => void,
+    entriesPerSecond = ENTRIES_PER_SECOND,
+  ): void {
     const lists = noLists()
     /** When the readers so far will have used up their share (monotonic). */
     let spentMs = 0
     serve(cx, subjects(cx.cluster).workNames, ({ value, format, respond }) => {
       const call = validateNamesCall(value)
       if (!call.ok) return respond(call)
-      if (call.value.type === 'REPORT_REFUSALS') return
+      if (call.value.type === 'REPORT_REFUSALS') return onReport(call.value.report_refusals)
       if ('page_token' in call.value) return respond(continueList(lists, call.value, format, cx))
       if (spentMs > cx.monotonic() + BURST_MS) return respond(err(busy))
       const { type, bucket_digests: theirs } = call.value

@@ -1,18 +1,20 @@
 /** Keeps the table of names, and tells agents about it (protocol/names.ts). */
+
 import { encode } from '../../../protocol/codec.ts'
-import { keyOfEntry, type NameEntry } from '../../../protocol/names.ts'
+import { type HostReport, keyOfEntry, type NameEntry } from '../../../protocol/names.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import type { MasterAcls } from '../../../src/security/acl/index.ts'
+import type { Acls, MasterAcls } from '../../../src/security/acl/index.ts'
 import { allowanceOf, hasSeveralTeams, teamOf } from '../../../src/security/acl/team-shares.ts'
 import type { Core } from '../core/state.ts'
 import type { RecordStore } from '../core/store.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import type { Workload } from '../core/workload.ts'
+import { servicePrefix, type Workload } from '../core/workload.ts'
 import { addresses, assignAddresses } from './addresses.ts'
 import { ClusterHosts } from './hosts.ts'
 import { PublishedNames } from './published.ts'
+import { HostAddresses, Refusals } from './reports.ts'
 
 const HEARTBEAT_MS = 3000
 /** Keeps an event far below the size limit of a broker. Ten aliases or ports count as an entry. */
@@ -27,17 +29,28 @@ const PAUSE_MS_MAX = 500
 const HOSTS = '@'
 /** Stands for the jobs with `all_ports`. Their hosts know their names, but need a table to serve any. */
 const JOBS = '@jobs'
+/** Stands for what hosts need beside the policies: the teams, and the addresses of the other hosts. */
+const POLICIES = '@policies'
+
+/** No event tells of a new team, which may take over the services of its role. */
+const TEAMS_MS = 2000
 
 export class Names {
   readonly hosts: ClusterHosts
+  readonly refusals = new Refusals()
+  readonly #hostAddresses = new HostAddresses()
   readonly #cx: Context
   readonly #records: RecordStore
   readonly #rules: MasterAcls
   readonly #defaultRole: string
   /** By record, like the sets below. */
   readonly #services = new Map<string, Workload>()
-  /** Services with a port that clients reach by name. Without any, hosts are left alone. */
+  /** Services with a port that clients reach by name. */
   readonly #named = new Set<string>()
+  /** Services with a policy. Without any of these two kinds, hosts are left alone. */
+  readonly #withPolicy = new Set<string>()
+  /** Services in a role, which may be a team's. */
+  readonly #inRoles = new Set<string>()
   /** Jobs with `all_ports`. */
   readonly #jobs = new Set<string>()
   readonly #taken = new Set<number>()
@@ -53,6 +66,9 @@ export class Names {
   readonly #keys = new Map<string, ReadonlySet<string>>()
   /** When changes may next be published (monotonic). */
   #nextMs = 0
+  /** The teams on which the entries are based. */
+  #teams: Acls | undefined
+  #isServing = false
 
   constructor({ cx, records, rules, roles }: Core) {
     this.#cx = cx
@@ -70,19 +86,21 @@ export class Names {
       for (const position of document.addresses ?? []) this.#taken.add(position)
       this.#count(document.name, document.addresses?.length ?? 0)
     }
-    // Agents have most likely got all of this from the last leader.
-    this.#flush(false)
-    this.#published.serve(this.#cx)
-    this.#beat()
+    this.#followTeams()
   }
 
   /** Call this when a service or one of its tasks may have changed. */
   update(workload: Workload): void {
+    const { record, document } = workload
     this.hosts.update(workload)
-    if (workload.nameEntries === undefined)
-      return void this.#jobChanged(workload.record, workload.isNamed())
-    this.#services.set(workload.record, workload)
-    this.#changed(workload.record, workload.isNamed())
+    if (workload.nameEntries === undefined) return void this.#jobChanged(record, workload.isNamed())
+    this.#services.set(record, workload)
+    if (this.#roleOf(document.name) !== '*' && !this.#inRoles.has(record)) {
+      this.#inRoles.add(record)
+      if (this.#isServing) this.#cx.after('teams', 0, () => this.#followTeams())
+    }
+    const hasPolicy = workload.hasPolicy?.(this.#teamOf(workload)) ?? false
+    this.#changed(record, workload.isNamed(), hasPolicy)
   }
 
   remove(record: string): void {
@@ -91,10 +109,51 @@ export class Names {
     const service = this.#services.get(record)?.document
     if (service === undefined) return
     this.#services.delete(record)
+    this.#inRoles.delete(record)
+    this.refusals.remove(service.name)
     for (const position of service.addresses ?? []) this.#taken.delete(position)
     this.#lacking.delete(record)
     this.#count(service.name, -(service.addresses?.length ?? 0))
     this.#changed(record, false)
+  }
+
+  /** A table without the teams would open their ports, so hosts keep the last one until the master answers. */
+  #followTeams(): void {
+    if (this.#inRoles.size === 0) return void this.#begin()
+    this.#rules.read(() => {
+      this.#cx.after('teams', TEAMS_MS, () => this.#followTeams())
+      if (this.#rules.known === undefined) return
+      if (this.#teams !== this.#rules.known) {
+        this.#teams = this.#rules.known
+        for (const record of this.#inRoles) this.update(this.#services.get(record) as Workload)
+        if (this.#withPolicy.size > 0) this.#publishSoon(POLICIES)
+      }
+      this.#begin()
+    })
+  }
+
+  #begin(): void {
+    if (this.#isServing) return
+    this.#isServing = true
+    // Agents have most likely got all of this from the last leader.
+    this.#flush(false)
+    this.#published.serve(this.#cx, (report) => this.#hear(report))
+    this.#beat()
+  }
+
+  #hear({ refusals, host_addresses = [] }: HostReport): void {
+    const nowMs = this.#cx.now()
+    for (const refusal of refusals)
+      if (this.#withPolicy.has(servicePrefix + refusal.service)) this.refusals.add(refusal, nowMs)
+    if (this.#hostAddresses.hear(host_addresses, nowMs)) this.#publishSoon(POLICIES)
+  }
+
+  #roleOf(name: string): string {
+    return roleOfName(name) ?? this.#defaultRole
+  }
+
+  #teamOf({ document }: Workload): string | undefined {
+    return teamOf(this.#rules.known, this.#roleOf(document.name))
   }
 
   /** How long tasks that are to end must still accept connections, ms. */
@@ -114,11 +173,19 @@ export class Names {
     this.#changed(JOBS, this.#jobs.size > 0)
   }
 
-  #changed(record: string, isNamed: boolean): void {
-    const wasEmpty = this.#named.size === 0
+  get #isEmpty(): boolean {
+    return this.#named.size + this.#withPolicy.size === 0
+  }
+
+  #changed(record: string, isNamed: boolean, hasPolicy = false): void {
+    const wasEmpty = this.#isEmpty
+    const hadPolicies = this.#withPolicy.size > 0
     if (isNamed) this.#named.add(record)
     else this.#named.delete(record)
-    const isEmpty = this.#named.size === 0
+    if (hasPolicy) this.#withPolicy.add(record)
+    else this.#withPolicy.delete(record)
+    if (hadPolicies !== this.#withPolicy.size > 0) this.#dirty.add(POLICIES)
+    const isEmpty = this.#isEmpty
     if (wasEmpty && isEmpty) return
     if (wasEmpty !== isEmpty) for (const each of this.#services.keys()) this.#dirty.add(each)
     this.#publishSoon(record)
@@ -126,6 +193,7 @@ export class Names {
 
   #publishSoon(record: string): void {
     this.#dirty.add(record)
+    if (!this.#isServing) return
     this.#cx.after('names', Math.max(0, this.#nextMs - this.#cx.monotonic()), () =>
       this.#flush(true),
     )
@@ -146,15 +214,16 @@ export class Names {
       this.#nextMs = this.#cx.monotonic() + Math.min(pauseMs, PAUSE_MS_MAX)
     }
     for (const record of this.#dirty) {
-      const service = this.#named.size === 0 ? undefined : this.#services.get(record)
+      const service = this.#isEmpty ? undefined : this.#services.get(record)
       if (service !== undefined && !this.#hasStoredAddresses(service)) continue
       const keys = new Set<string>()
-      for (const entry of service?.nameEntries?.() ?? this.#otherEntries(record)) {
+      const entries = service?.nameEntries?.(this.#teamOf(service)) ?? this.#otherEntries(record)
+      for (const entry of entries) {
         const key = keyOfEntry(entry)
         keys.add(key)
         if (published.set(key, entry)) {
           changed.push(entry)
-          parts += (entry.aliases ?? entry.targets ?? []).length
+          parts += partsOf(entry)
         }
         publishFrom(EVENT_ENTRIES_MAX)
       }
@@ -171,7 +240,17 @@ export class Names {
 
   #otherEntries(record: string): NameEntry[] {
     if (record === HOSTS) return this.hosts.entries
+    if (record === POLICIES) return this.#withPolicy.size > 0 ? this.#policyEntries() : []
     return record === JOBS && this.#jobs.size > 0 ? [{ service: JOBS }] : []
+  }
+
+  #policyEntries(): NameEntry[] {
+    const teams = [...(this.#rules.known?.teamRoles ?? [])].map(([team, settings]) => ({
+      service: `@team ${team}`,
+      team,
+      ...(settings && { uid: settings.user.uid }),
+    }))
+    return [...teams, ...this.#hostAddresses.entries(this.#cx.now())]
   }
 
   /** Clients remember addresses, so nobody learns one that the next leader might not know. */
@@ -190,7 +269,7 @@ export class Names {
     this.#writing.add(record)
     this.#records.put(record, service, () => {
       this.#writing.delete(record)
-      this.#changed(record, this.#named.has(record))
+      this.#changed(record, this.#named.has(record), this.#withPolicy.has(record))
     })
     return false
   }
@@ -199,13 +278,13 @@ export class Names {
   #roomOf(name: string): number | undefined {
     const teams = this.#rules.known
     if (!hasSeveralTeams(teams)) return undefined
-    const team = teamOf(teams, roleOfName(name) ?? this.#defaultRole)
+    const team = teamOf(teams, this.#roleOf(name))
     const { limit, used } = allowanceOf(teams, team, addresses, this.#held)
     return limit - used
   }
 
   #count(name: string, added: number): void {
-    const role = roleOfName(name) ?? this.#defaultRole
+    const role = this.#roleOf(name)
     const count = (this.#held.get(role) ?? 0) + added
     if (count > 0) this.#held.set(role, count)
     else this.#held.delete(role)
@@ -222,4 +301,14 @@ export class Names {
   #beat(): void {
     if (this.#published.size > 0) this.#publish(this.#published.revision, [], [])
   }
+}
+
+/** The items in the lists of an entry, which make up most of its size. */
+function partsOf({ aliases, targets, policy, endpoints = [] }: NameEntry): number {
+  const { networks, own_networks } = policy?.project ?? {}
+  const lists = [aliases, targets, policy?.reachable_from, networks, own_networks]
+  return [...lists, ...endpoints.map(({ ports }) => ports)].reduce(
+    (sum, list) => sum + (list?.length ?? 0),
+    0,
+  )
 }

@@ -1,4 +1,5 @@
 /** The part that runs services. Each has its own record (service.ts). This is what they share. */
+
 import type { Route, UnservedPort } from '../../../protocol/routes.ts'
 import type { NodeProblems } from '../../../protocol/work/problems.ts'
 import type { RouteHolders } from '../../../src/workloads/route-claims.ts'
@@ -6,6 +7,7 @@ import type { Core } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { DataState } from '../data/state.ts'
 import { UnusedVolumes } from '../data/volumes/unused.ts'
+import type { Names } from '../names/table.ts'
 import type { PlacementState } from '../placement/state.ts'
 import type { SecretsState } from '../secrets/store.ts'
 import { EntityTotals } from './entity-metrics.ts'
@@ -13,6 +15,7 @@ import { SilentAgents } from './silent-agents.ts'
 
 export interface ServicesState extends Core {
   readonly data: DataState
+  readonly names: Names
   readonly secrets: SecretsState
   readonly placement: PlacementState
   /** As last published, by service. */
@@ -40,7 +43,7 @@ export interface ProxyReport {
 
 export function createServices(
   core: Core,
-  given: Pick<ServicesState, 'data' | 'secrets' | 'placement'>,
+  given: Pick<ServicesState, 'data' | 'names' | 'secrets' | 'placement'>,
 ): ServicesState {
   const traffic = { routes: new Map(), routeHolders: undefined, proxyReports: new Map() }
   return {

@@ -51,7 +51,7 @@ import {
   versionOf,
 } from './service.ts'
 import { stateVariables, usedHomes } from './state-replicas.ts'
-import { entriesOf, hasNamedPort, namedInstances } from './traffic/name-entries.ts'
+import { entriesOf, hasNamedPort, namedInstances, servicePolicyOf } from './traffic/name-entries.ts'
 import { peerVariables } from './traffic/peers.ts'
 import { trackDeployments } from './updates/deployments.ts'
 import { imageChoice } from './updates/digests.ts'
@@ -315,7 +315,9 @@ export class ServiceWorkload implements Workload {
 
   isNamed = () => hasNamedPort(this.document)
   namedInstances = () => namedInstances(this.document)
-  nameEntries = () => entriesOf(this.document)
+  hasPolicy = (team: string | undefined) =>
+    servicePolicyOf(this.document, team !== undefined) !== undefined
+  nameEntries = (team: string | undefined) => entriesOf(this.document, team)
   isReady = (task: TaskRecord) => isReady(this.document, task)
 
   drainMs(task: TaskRecord): number {
@@ -347,6 +349,7 @@ export class ServiceWorkload implements Workload {
       pending,
       members,
       place: document.place,
+      access: document,
       killGrace: document.kill_grace,
       ...drainingOf(this.document),
       together: false,

@@ -161,6 +161,7 @@ export function copyOf(
     route: _route,
     routes: _routes,
     aliases: _aliases,
+    project_networks: _networks,
     scale: _scale,
     mode: _mode,
     ...rest

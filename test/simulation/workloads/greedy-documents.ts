@@ -31,6 +31,8 @@ function many<T>(bytes: number, item: (id: string) => T): T[] {
 const manyOf = (bytes: number, value: unknown, prefix = '') =>
   Object.fromEntries(many(bytes, (id) => [prefix + id, value]))
 
+const longNames = (count, length) =>
+  Array.from({ length: count }, (_, index) => String(index).padStart(length, 'n'))
 const long = (bytes: number) => 'x'.repeat(bytes)
 
 /** A full table of these has nearly as many instructions as it may. */
@@ -113,6 +115,11 @@ const ofBoth = (bytes: number): Document[] => [
   { health: { ...health, command: `sleep infinity ${long(bytes)}` } },
   { labels: manyOf(bytes, '') },
   { description: long(bytes) },
+  {
+    net: 'bridge',
+    labels: { 'com.docker.compose.project': 'p' },
+    project_networks: { own: longNames(32, 128), shared: longNames(32, 128), internal: true },
+  },
   { ...image, pull_policy: 'every_999999999w' },
   { place: { on: rules(PATTERN), not_on: rules(PATTERN), max_per: rules(MOST), spread: 'host' } },
   { place: { same_host: 'h'.repeat(100), sticky: false }, storage: named },
@@ -144,6 +151,7 @@ const ofServices = (bytes: number): Document[] => [
     storage: 1,
   },
   { aliases: many(bytes, (id) => id) },
+  { ports: ['p'], reachable_from: longNames(100, 32).map((each) => Array(4).fill(each).join('/')) },
   { aliases: many(bytes, (id) => [id, ...Array(3).fill('a'.repeat(63))].join('.')) },
   {
     storage: 1,

@@ -1,6 +1,7 @@
 /** Services and jobs, as described by their scheduler. */
 
 import { type Route, splitRoute } from '../../../../protocol/routes.ts'
+import type { ServiceAccess } from '../../../../protocol/work/index.ts'
 import {
   GetInstances,
   GetJob,
@@ -14,8 +15,10 @@ import {
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
+import { describeAccess } from '../../../../src/health/service-access.ts'
 import { certificateWarnings } from '../../../../src/proxy/certificate.ts'
 import { link } from '../../../../src/ui/address.ts'
+import type { Fact } from '../../../../src/ui/fact.ts'
 import type {
   JobRow,
   JobsView,
@@ -105,7 +108,7 @@ export async function serviceView(page: Page): Promise<ServiceView | MissingView
     askScheduler(GetRoutes, { for_proxy: false }, context).catch(ifGone),
   ])
   if (answer === undefined || running === undefined) return missing('service', name)
-  const { service, document, completed = [], failures = [] } = answer.get_service
+  const { service, document, completed = [], failures = [], access } = answer.get_service
   const { instances } = running.get_instances
   const links = taskLinks(new Set(instances.map(({ task_id }) => task_id)), contents)
   const { outcome } = service
@@ -122,7 +125,7 @@ export async function serviceView(page: Page): Promise<ServiceView | MissingView
     hasState: Boolean((document as ServiceDocument).state_replicas),
     history,
     failedChecks: checks,
-    document: factsOf(document),
+    document: [...accessFacts(service.name, access), ...factsOf(document)],
     instances: instances.map((each) => ({
       ...placeOf(each),
       state: each.state,
@@ -138,6 +141,15 @@ export async function serviceView(page: Page): Promise<ServiceView | MissingView
       traffic: route && trafficOf(route, page.now()),
     }),
   }
+}
+
+function accessFacts(name: string, access: ServiceAccess | undefined): Fact[] {
+  if (access === undefined) return []
+  const refused = access.refused.map(({ from }) => from).join(', ')
+  return [
+    { name: 'Who may connect', value: describeAccess(name, access) },
+    ...(refused === '' ? [] : [{ name: 'Refused lately', value: refused }]),
+  ]
 }
 
 function trafficOf(route: Route, nowMs: number): Traffic {

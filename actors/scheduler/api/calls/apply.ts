@@ -35,6 +35,7 @@ import type { Handlers } from '../handlers.ts'
 import { answerIn, recordAnswer } from '../idempotency.ts'
 import { documentsOf } from '../namespaces.ts'
 import { existing, isInTeam } from '../needs.ts'
+import { enforcementWarnings, reachabilityWarnings } from '../network-access.ts'
 import { overwriteRefusals } from '../overwriting.ts'
 
 export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
@@ -77,6 +78,7 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
       ...formerDefaultWarnings(call),
       ...warningsAbout(state, documents, all),
       ...(plan ? updateWarnings(state.placement, documents, all) : []),
+      ...(plan ? enforcementWarnings(state.placement, documents) : []),
       ...writers,
     ]
     const byDocument = Map.groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)
@@ -145,6 +147,7 @@ function warningsAbout(
     ...own,
     ...sizeWarnings(state.data, documents),
     ...ownerWarnings(state.data, documents),
+    ...reachabilityWarnings(state, documents),
     ...ofGroups,
   ]
 }

@@ -54,6 +54,7 @@ import {
 import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
 import { existing } from '../needs.ts'
+import { accessOf } from '../network-access.ts'
 
 const UNRESTORED_MAX = 1000
 
@@ -89,6 +90,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
             ...(previous !== undefined && previous !== service.target && { reverts_to: previous }),
             failures: recentFailures(service),
             ...(completed.length > 0 && { completed }),
+            ...defined({ access: accessOf(state, service, caller) }),
             ...serviceDetails(state, service),
           },
         })

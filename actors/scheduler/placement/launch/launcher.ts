@@ -9,9 +9,12 @@
  */
 
 import type { Offer, TaskInfo } from '../../../../protocol/v1/index.ts'
-import { idPrefixOf } from '../../../../protocol/work/names.ts'
+import type { ContainerPolicy } from '../../../../protocol/v1/network-policy.ts'
+import { idPrefixOf, roleOfName } from '../../../../protocol/work/names.ts'
 import { invariant } from '../../../../src/base/invariant.ts'
+import { teamOfName } from '../../../../src/security/acl/team-shares.ts'
 import { networkOf } from '../../../../src/workloads/network.ts'
+import { policyOf, policyPortsOf } from '../../../../src/workloads/network-policy.ts'
 import { tasksOf } from '../../../../src/workloads/parts.ts'
 import { ownStorage, usesStorage } from '../../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../../core/groups.ts'
@@ -165,7 +168,8 @@ export class Launcher {
     const variables = Object.assign(this.#peers.get(group)?.(task) ?? {}, peers)
     const { labels = [] } = labelsOf(group, pendingTask, state.restoredMs)
     const main = { group: this.#withDraining(group), pendingTask, taskId, placed, template }
-    const operation = launchOf({ ...main, task: template }, variables, (info) => {
+    const policy = this.#policyOf(group, task)
+    const operation = launchOf({ ...main, policy, task: template }, variables, (info) => {
       let whole: TaskInfo = {
         ...info,
         labels: { labels: [...labels, ...(info.labels?.labels ?? [])] },
@@ -174,6 +178,21 @@ export class Launcher {
       return whole
     })
     return { workload, group, task, placed, operation }
+  }
+
+  /** Until the teams are known, any role may be a team's. The agent knows, and decides by the role. */
+  #policyOf(group: TaskGroup, { version, ports }: TaskRecord): ContainerPolicy | undefined {
+    const { name, run, access } = group
+    const { rules, roles } = this.#state
+    const mayBeOfTeam =
+      rules.known === undefined
+        ? (roleOfName(name) ?? roles.main) !== '*'
+        : teamOfName(this.#state, rules.known, name) !== undefined
+    const template = group.template(version)
+    const policy = policyOf(template, access, run === undefined && mayBeOfTeam)
+    if (policy === undefined) return undefined
+    const closed = policyPortsOf(template, access, ports)
+    return { ...policy, ...(run === undefined && { service: name }), ports: closed }
   }
 
   /**

@@ -4,6 +4,7 @@
  * An *instance* is a main task together with its init tasks and sidecars, which are its *parts*. An
  * instance with one init task and one sidecar is one `Launch`, and three `PlacedTask`s.
  */
+import type { ContainerPolicy } from '../../../../protocol/v1/network-policy.ts'
 import type { TaskDocument, Template } from '../../../../src/workloads/spec.ts'
 import type { GroupTask } from '../../core/groups.ts'
 import type { Placement } from '../fit.ts'
@@ -23,6 +24,8 @@ export interface PlacedTask extends GroupTask {
   /** The id of the instance's main task. The ids of the parts are derived from this id. */
   readonly taskId: string
   readonly placed: Placement
+  /** Who may connect to the instance. */
+  readonly policy: ContainerPolicy | undefined
   /** The template of the whole instance. */
   readonly template: Template
   /**

@@ -116,7 +116,7 @@ export function taskInfoOf(
 }
 
 function containerInfoOf(task: TaskDocument, placedTask: PlacedTask): TaskInfo['container'] {
-  const { placed, template } = placedTask
+  const { placed, template, policy } = placedTask
   const isInGroup = partsOf(template).length > 0
   // If an instance with parts has a network of its own, its executor creates that network, and the
   // tasks join it.
@@ -131,7 +131,8 @@ function containerInfoOf(task: TaskDocument, placedTask: PlacedTask): TaskInfo['
     }),
     ...(network !== undefined && { network_infos: [network] }),
   })
-  return names.names ? { type: 'MESOS', ...described, ...names } : described
+  if (names.names === undefined && policy === undefined) return described
+  return { type: 'MESOS', ...described, ...names, ...(policy && { network_policy: policy }) }
 }
 
 /**

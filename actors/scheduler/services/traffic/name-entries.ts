@@ -1,19 +1,36 @@
 /** The entries of a service in the table of names (protocol/names.ts). Pure. */
-import type { NameEntry, NameTarget } from '../../../../protocol/names.ts'
+
+import type { NameEndpoint, NameEntry, NameTarget } from '../../../../protocol/names.ts'
+import type { NetworkPolicy } from '../../../../protocol/v1/network-policy.ts'
+import { defined } from '../../../../src/base/defined.ts'
 import {
   hasNamedPorts,
   ownPorts,
   protocolOf,
   servicePortOf,
 } from '../../../../src/workloads/network.ts'
+import { policyOf, policyPortsOf } from '../../../../src/workloads/network-policy.ts'
+import type { Template } from '../../../../src/workloads/spec.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import { isReady, type Service, versionOf } from '../service.ts'
 import { sharesOf, weightsOf } from './traffic.ts'
 
-/** Whether a version that runs, or should run, has a port that clients can reach by name. */
-export function hasNamedPort(service: Service): boolean {
+/** Of the versions that run or should run, the wanted one first. */
+function templatesOf(service: Service): Template[] {
   const versions = new Set([service.target, ...service.members.map(({ version }) => version)])
-  return [...versions].some((number) => hasNamedPorts(versionOf(service, number)?.template ?? {}))
+  return [...versions].flatMap((number) => versionOf(service, number)?.template ?? [])
+}
+
+/** Whether it has a port that clients can reach by name. */
+export function hasNamedPort(service: Service): boolean {
+  return templatesOf(service).some(hasNamedPorts)
+}
+
+/** One for all its instances. An update that removes the last port does not open the old instances. */
+export function servicePolicyOf(service: Service, isOfTeam: boolean): NetworkPolicy | undefined {
+  return templatesOf(service)
+    .map((template) => policyOf(template, service.document, isOfTeam))
+    .find((policy) => policy !== undefined)
 }
 
 /** How many instances have a name: all that exist or will. */
@@ -22,16 +39,24 @@ export function namedInstances(service: Service): number {
   return service.members.reduce((most, { index }) => Math.max(most, index + 1), service.count)
 }
 
-export function entriesOf(service: Service): NameEntry[] {
+export function entriesOf(service: Service, team: string | undefined): NameEntry[] {
   const { name, document, members, addresses = [] } = service
   const position = (at: number) => addresses[at] !== undefined && { position: addresses[at] }
   const aliases = document.aliases ?? []
   const weights = taskWeights(service)
-  const byIndex = Array.from({ length: namedInstances(service) }, (): TaskRecord[] => [])
-  for (const task of members) byIndex[task.index]?.push(task)
+  const policy = servicePolicyOf(service, team !== undefined)
+  const named = Array.from({ length: namedInstances(service) }, (_, index) => index)
+  const byIndex = Map.groupBy(members, ({ index }) => index)
+  const indexes = named.length === 0 && policy !== undefined ? [...byIndex.keys()] : named
   return [
-    { service: name, ...position(0), ...(aliases.length > 0 && { aliases: [...aliases] }) },
-    ...byIndex.map((tasks, index) => {
+    {
+      service: name,
+      ...position(0),
+      ...(aliases.length > 0 && { aliases: [...aliases] }),
+      ...(policy && defined({ policy, team })),
+    },
+    ...indexes.map((index) => {
+      const tasks = byIndex.get(index) ?? []
       const current = currentOf(service, tasks)
       const targets = tasks.flatMap((task) =>
         targetsOf(service, task, weights.get(task) ?? 0, task === current),
@@ -43,8 +68,14 @@ export function entriesOf(service: Service): NameEntry[] {
           weight: weights.get(task) ?? 0,
           current: task === current,
         }))
-      const entry = { service: name, index, ...position(index + 1), targets }
-      return open.length === 0 ? entry : { ...entry, tasks: open }
+      return {
+        service: name,
+        index,
+        ...position(index + 1),
+        targets,
+        ...(open.length > 0 && { tasks: open }),
+        ...(policy && { endpoints: tasks.flatMap((task) => endpointsOf(service, task)) }),
+      }
     }),
   ]
 }
@@ -88,4 +119,15 @@ function targetsOf(
     const inner = inner_address && { inner: { address: inner_address, port: own[name] ?? port } }
     return { protocol: protocolOf(wanted), service_port, address, port, ...inner, weight, current }
   })
+}
+
+/** None until the scheduler knows the address of its host, which the task's first status brings. */
+function endpointsOf(
+  service: Service,
+  { task_id, version, ports: taken, address, inner_address }: TaskRecord,
+): NameEndpoint[] {
+  const template = versionOf(service, version)?.template
+  if (address === undefined || template === undefined) return []
+  const ports = policyPortsOf(template, service.document, taken)
+  return [{ task_id, address, ...defined({ inner_address }), ports }]
 }

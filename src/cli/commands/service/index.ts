@@ -85,6 +85,10 @@ const run = command({
       'size of a persistent volume for each instance, in its directory data',
       'SIZE',
     ),
+    reachable_from: option.text(
+      'other teams and projects that may connect to it, as in lab,shop/blog; or all, or none',
+      'WHO',
+    ),
     ...documentSettings,
     ...overwriteSetting,
     ...sharingSetting,
@@ -95,12 +99,13 @@ const run = command({
   },
   run: ({ options, operands, terminal }) => {
     const [name = '', ...given] = operands
-    const { count, route, storage } = options
+    const { count, route, storage, reachable_from } = options
     const task = fromSubmitter(options, terminal)
     const document = readOptions(['service', serviceField], task, wordsOf(given), {
       count,
       ...(route !== '' && { route }),
       ...(storage !== '' && { storage }),
+      ...(reachable_from !== '' && { reachable_from }),
     })
     return withCluster(options, async (client) => {
       const { overwrite, share_data } = options

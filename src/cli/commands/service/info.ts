@@ -2,6 +2,7 @@
 
 import { stripVTControlCharacters } from 'node:util'
 import type {
+  ServiceAccess,
   ServiceCompletion,
   ServiceFailure,
   ServiceState,
@@ -13,6 +14,7 @@ import type { ClusterClient } from '../../../cluster/connection.ts'
 import { ignoreRefusal } from '../../../cluster/refusals.ts'
 import { silentAgents } from '../../../cluster/work-health.ts'
 import { reportedProblems } from '../../../health/reported.ts'
+import { describeAccess } from '../../../health/service-access.ts'
 import { shownState } from '../../../health/service-state.ts'
 import { orphanNotices, unusedNotices } from '../../../health/unused-volumes.ts'
 import { idOf } from '../../../sandbox/task-files.ts'
@@ -34,6 +36,7 @@ import {
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { age, timestamp } from '../../../terminal/times.ts'
 import { imagesOf } from '../../../workloads/images.ts'
+import { hasPortsToClose } from '../../../workloads/network-policy.ts'
 import { partsOf } from '../../../workloads/parts.ts'
 import type { ServiceDocument } from '../../../workloads/spec.ts'
 import { describeStorage } from '../../../workloads/storage.ts'
@@ -116,6 +119,7 @@ async function renderInfo(
     ...preemptionFacts(service),
     ...partFacts(described.document as ServiceDocument),
     ...(await nameFacts(client, name, described.document as ServiceDocument)),
+    ...accessFacts(service.name, described.document as ServiceDocument, described.access),
   ] as const
   return [
     renderFacts(facts, terminal),
@@ -136,6 +140,23 @@ function scaleFacts({ demand, scaling_problem }: ServiceState, { scale }: Servic
   const last = scaling_problem ?? (demand === undefined ? 'no answer yet' : `${demand} demanded`)
   const text = scale.demand === undefined ? `by load, ${range}` : `by demand, ${range}: ${last}`
   return [['scaling', text] as const]
+}
+
+function accessFacts(
+  name: string,
+  document: ServiceDocument,
+  access: ServiceAccess | undefined,
+): Array<readonly [string, string]> {
+  if (access === undefined && !hasPortsToClose(document)) return []
+  const refused = access?.refused.map(({ from, last }) => `${from} (${age(last * 1000)} ago)`) ?? []
+  const advice = 'To admit one, add it to reachable_from'
+  return [
+    ['reachable from', describeAccess(name, access)],
+    ...(refused.length > 0 ? [['refused', `${refused.join(', ')}. ${advice}`] as const] : []),
+    ...(access?.policy.project?.internal
+      ? [['internal', 'it reaches nothing outside the cluster'] as const]
+      : []),
+  ]
 }
 
 function preemptionFacts({ preemptions }: ServiceState): Array<readonly [string, string]> {

@@ -8,6 +8,7 @@ import { MAIN_PART } from '../../task-spec.ts'
 import { countOf, gpusOf, modeOf, placeOf, updateOf } from './deploy.ts'
 import type { Kind, Member } from './members.ts'
 import type { OwnStorage } from './mounts.ts'
+import { projectNetworksOf, reachableFromOf } from './networks.ts'
 import { hostNamesOf, labelsOf } from './options.ts'
 import { type Dependency, isAwaited } from './outline.ts'
 import { type Port, portFields, type Route } from './ports.ts'
@@ -173,12 +174,14 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
     gpus: gpusOf(value, findings),
     net: main.net,
     ...(!links.isEarlier && identityOf(group, links, project)),
+    ...(!links.isEarlier && accessOf(group, links, project)),
     health: healthOf(main),
     place: placeWith(placeOf(value, findings), links.place),
     kill_grace: Math.max(...[main, ...(links.isEarlier ? [] : sidecars)].map(graceOf)),
     // Any change would run the job of an earlier release again.
     pull_policy: links.isEarlier && group.kind === 'job' ? undefined : policies,
     ...(group.kind === 'job' ? jobFields : serviceFields)(group, links, findings),
+    reachable_from: group.kind === 'job' ? undefined : reachableFromOf(project),
     init: parts(init, taskOf, preStartOf({ ...main, task: taskOf(main) }, findings)),
     sidecar: parts(sidecars, (each) => ({
       ...taskOf(each),
@@ -187,6 +190,14 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
     })),
   }
   return withOwnFields(JSON.parse(JSON.stringify(document)), value.get('x-meseta')?.plain() ?? {})
+}
+
+function accessOf({ kind, main }: Group, { isAsBefore }: Links, project: Project): Fields {
+  const project_networks = projectNetworksOf(main, project)
+  if (kind === 'service') return { project_networks }
+  // Any change would run the job of an earlier release again.
+  const lacksThem = main.stored !== undefined && main.stored.document.project_networks === undefined
+  return isAsBefore && lacksThem ? {} : { project_networks }
 }
 
 function pullPoliciesOf(group: Group): PullPolicies | undefined {

@@ -1,4 +1,5 @@
 /** Converts a project of Docker Compose to services and jobs. docs/start/compose.md has the rules. */
+
 import { type Field, oneOf } from '../../fields.ts'
 import { job, service } from '../../spec.ts'
 import type { Imported } from '../imported.ts'
@@ -12,6 +13,7 @@ import { type ImageConfigs, readImages } from './images.ts'
 import { aliasesOf, checkNetworks, kindOf, memberOf } from './members.ts'
 import { definedName, isExternal, isMadeUpName, type Mount, mountsOf } from './mount-list.ts'
 import { Mounts } from './mounts.ts'
+import { reachableFromOf } from './networks.ts'
 import { checkDatabases } from './open-databases.ts'
 import { awaiting, type Dependency, isAwaited, type Outline, outlineOf } from './outline.ts'
 import { checkOwnData, volumeLabels } from './own-data.ts'
@@ -58,6 +60,7 @@ export async function convertProject(project: Project, site: Site): Promise<Conv
   const { findings, services, top } = project
   findings.attempt(() => top.get('x-meseta', 'folders')?.as(oneOf('live', 'copy')))
   findings.attempt(() => top.get('x-meseta', 'folder_writes')?.as(oneOf('keep', 'discard')))
+  findings.attempt(() => reachableFromOf(project))
   const outlines = [...services].flatMap(
     ([key, value]) => findings.attempt(() => outlineOf(key, value, project, site)) ?? [],
   )

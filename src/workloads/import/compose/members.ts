@@ -1,8 +1,10 @@
 /** The services of a Compose project, and what each becomes. */
+
 import { modeOf, type Reserved, resourcesOf } from './deploy.ts'
 import { healthOf, memoOf } from './images.ts'
 import { isExternal } from './mount-list.ts'
 import type { Mounts } from './mounts.ts'
+import { networksOf } from './networks.ts'
 import { containerOptionsOf } from './options.ts'
 import { awaiting, type Outline } from './outline.ts'
 import { type Port, portsOf, type Route } from './ports.ts'
@@ -92,7 +94,7 @@ export function aliasesOf({ key, value }: Member, all: readonly Member[]): strin
   return [...new Set([key, ...own, ...ofLinks])].filter((name) => name !== nameOf(key))
 }
 
-/** Meseta has one network, so it says where the file keeps services apart. */
+/** Networks keep only projects apart here, so it says where the file does more with them. */
 export function checkNetworks(members: readonly Member[], { top, findings }: Project): void {
   for (const [name, network] of top.get('networks')?.entries() ?? []) {
     if (!members.some((member) => networksOf(member).includes(name))) {
@@ -100,7 +102,8 @@ export function checkNetworks(members: readonly Member[], { top, findings }: Pro
       continue
     }
     checkSubnets(network, members, findings)
-    for (const key of ['name', 'attachable', 'ipam', 'labels']) network.get(key)?.plain()
+    for (const key of ['name', 'internal', 'attachable', 'ipam', 'labels'])
+      network.get(key)?.plain()
     if (isExternal(network))
       findings.warn(
         network.at,
@@ -121,15 +124,10 @@ export function checkNetworks(members: readonly Member[], { top, findings }: Pro
     if (apart === undefined || apart === one || at === undefined) continue
     findings.warn(
       at,
-      `does not keep ${one.key} apart from ${apart.key}: all services reach each other`,
+      `does not keep ${one.key} apart from ${apart.key}: the services of a project reach each other`,
     )
     return
   }
-}
-
-function networksOf({ value }: Member): string[] {
-  const names = value.get('networks')?.entries() ?? []
-  return names.length > 0 ? names.map(([name]) => name) : ['default']
 }
 
 /** Programs often trust a proxy by the range of its addresses. */

@@ -7,7 +7,6 @@ import type { Value } from './value.ts'
 const advice: Readonly<Record<string, string>> = {
   develop: 'apply again after a change',
   gid: 'every user of the container can read the file',
-  internal: 'its services can reach other networks',
   ipv6_address: 'use the name, because addresses are not fixed',
   logging: 'read the output with "meseta service logs"',
   pid: 'the task sees only its own processes',
