@@ -32,7 +32,7 @@ const mapping = table({
   service: optional(integer(1, 65_535)),
   /** Default: tcp. */
   protocol: optional(oneOf('tcp', 'udp')),
-  /** Only the tasks and hosts of the cluster may reach it. Default: see `portsPrivateByDefault`. */
+  /** Only the tasks and hosts of the cluster may reach it. Default for a free port: `private_ports`. */
   private: optional(flag()),
 })
 
@@ -70,6 +70,11 @@ export const net = withRule(text('host, none, bridge, or the name of a network')
 
 export const networkFields = {
   ports: withDefault(ports, {}),
+  /**
+   * For the free ports that do not say `private`. Default: whether the task has a network of its own,
+   * because the host's firewall does not see forwarded packets as input.
+   */
+  private_ports: optional(flag()),
   /** Default: the host network, or `bridge` with `all_ports` or a port that leads to another one. */
   net: optional(net),
   /** For tasks on its host, its names lead to every port of its container, healthy or not. */
@@ -80,6 +85,7 @@ export const networkFields = {
 interface Networked {
   readonly net?: string | undefined
   readonly ports: Ports
+  readonly private_ports?: boolean | undefined
   readonly all_ports?: boolean | undefined
 }
 
@@ -108,34 +114,47 @@ export function protocolOf(port: Port | undefined): 'tcp' | 'udp' {
   return (typeof port === 'object' ? port.protocol : undefined) ?? 'tcp'
 }
 
-/**
- * The names of the free ports that are forwarded to a network of the task, and do not say `private`.
- * The host's firewall does not see them as input, so they must not be open unless somebody asks.
- */
-export function portsPrivateByDefault(given: Networked): string[] {
-  if (networkOf(given) === undefined) return []
-  return Object.entries(mapValues(given.ports, asTable)).flatMap(([name, port]) =>
+/** The names of the free ports that do not say `private`. */
+function undecidedPorts(ports: Ports): string[] {
+  return Object.entries(mapValues(ports, asTable)).flatMap(([name, port]) =>
     port.host === 0 && port.private === undefined ? name : [],
   )
 }
 
-/** Its ports, with this value of `private` in place of the default. */
-export function withPrivacy(given: Networked, isPrivate: boolean): Ports {
-  const names = portsPrivateByDefault(given)
-  return mapValues(given.ports, (port, name) =>
-    names.includes(name) ? { ...asTable(port), private: isPrivate } : port,
-  )
+/** The names of the ports that are private although the document does not say so. */
+export function portsPrivateByDefault(given: Networked): string[] {
+  const isDefault = given.private_ports === undefined && networkOf(given) !== undefined
+  return isDefault ? undecidedPorts(given.ports) : []
 }
 
 /** The names of the ports that only the cluster reaches. */
 export function privatePorts(given: Networked): string[] {
-  return Object.entries(withPrivacy(given, true)).flatMap(([name, port]) =>
-    typeof port === 'object' && port.private ? name : [],
+  const implied = given.private_ports ? undecidedPorts(given.ports) : portsPrivateByDefault(given)
+  return Object.keys(given.ports).filter(
+    (name) => asTable(given.ports[name]).private ?? implied.includes(name),
   )
 }
 
-export function hasPrivatePort({ net, all_ports, ports = {} }: Partial<Networked>): boolean {
-  return privatePorts({ net, all_ports, ports }).length > 0
+/**
+ * The form in which a document is stored: each port that is private, or open although it is
+ * forwarded, says so. Only an open port that is a plain number leaves that to `private_ports`.
+ */
+export function withExplicitPrivacy<Document extends Networked>(given: Document): Document {
+  const { private_ports, ...rest } = given
+  const isForwarded = networkOf(given) !== undefined
+  const isPrivate = private_ports ?? isForwarded
+  const names = isForwarded || isPrivate ? undecidedPorts(given.ports) : []
+  const ports = mapValues(given.ports, (port, name) =>
+    names.includes(name) && (isPrivate || typeof port === 'object')
+      ? { ...asTable(port), private: isPrivate }
+      : port,
+  )
+  const isNeeded = names.some((name) => typeof ports[name] === 'number')
+  return { ...rest, ports, ...(isNeeded && { private_ports }) } as Document
+}
+
+export function hasPrivatePort(given: Partial<Networked>): boolean {
+  return privatePorts({ ...given, ports: given.ports ?? {} }).length > 0
 }
 
 export function tcpPortNames(ports: Ports): string[] {

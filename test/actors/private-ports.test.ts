@@ -41,6 +41,12 @@ test("a port in the host's network is left to the host's firewall", () => {
   assert.equal(privateAmong({ ports: all }), ['closed'])
 })
 
+test('private_ports decides for the free ports that do not', () => {
+  const all = { free: 0, fixed: 31_000, open: { private: false }, closed: { private: true } }
+  assert.equal(privateAmong({ ports: all, private_ports: true }), ['free', 'closed'])
+  assert.equal(privateAmong({ ports: all, private_ports: false, net: 'bridge' }), ['closed'])
+})
+
 test('an agent without names closes ports, unless it is of 0.9.0', () => {
   const former = [{ name: 'names', missing: 'start it with --names' }]
   const present = [...former, { name: 'private_ports' }]
@@ -86,12 +92,10 @@ test('a service of Compose from before private ports keeps its stored ports', ()
   assert.equal(withOpenPortsOf(present, { ports: { tcp80: { to: 80, private: true } } }), present)
 })
 
-const given = { net: 'bridge', ports: { sql: { to: 5432 }, admin: 0, fixed: 31_007 } }
-const db = { command: 'sleep infinity', update: { healthy_after: 1 }, ...given }
-const nightly = { command: 'true', schedule: '0 3 * * *', ...given }
-const storedAs = (isPrivate: boolean) => ({
+const db = { command: 'sleep infinity', ports: { sql: { to: 5432 }, fixed: 31_007 } }
+const nightly = { command: 'true', schedule: '0 3 * * *', net: 'bridge', ports: ['admin'] }
+const portsOfDb = (isPrivate: boolean) => ({
   sql: { host: 0, to: 5432, private: isPrivate },
-  admin: { host: 0, private: isPrivate },
   fixed: 31_007,
 })
 
@@ -128,20 +132,34 @@ test('new documents stay private under the next leader, and those of 0.9.0 stay 
   const work = { service: { db }, job: { nightly } }
   await w.apply(work)
   await newLeader(w)
-  assert.equal(await storedPorts(w), [storedAs(true), storedAs(true)])
+  assert.equal(await storedPorts(w), [portsOfDb(true), { admin: { host: 0, private: true } }])
 
   await upgrade(w)
-  assert.equal(await storedPorts(w), [storedAs(false), storedAs(false)])
+  assert.equal(await storedPorts(w), [portsOfDb(false), { admin: 0 }])
   const plan = await w.call({ type: 'APPLY_WORK', apply_work: { work, plan: true } })
   assert.equal(
     plan.apply_work.changes.map(({ change }) => change),
     ['none', 'none'],
   )
   const { error } = await w.call({ type: 'APPLY_WORK', apply_work: { work } })
-  assert.match(error.message, /keep it as it is: +private = false in ports.sql, ports.admin\n/)
+  assert.match(error.message, /keep it as it is: +private = false in ports.sql\n/)
+  assert.match(error.message, /keep it as it is: +private_ports = false\n/)
 
-  const open = { ports: storedAs(false) }
-  await w.apply({ service: { db: { ...db, ...open } }, job: { nightly: { ...nightly, ...open } } })
+  const { changes } = (
+    await w.call({
+      type: 'APPLY_WORK',
+      apply_work: {
+        work: {
+          service: { db: { ...db, ports: portsOfDb(false) } },
+          job: { nightly: { ...nightly, private_ports: false } },
+        },
+      },
+    })
+  ).apply_work
+  assert.equal(
+    changes.map(({ change }) => change),
+    ['none', 'none'],
+  )
   const { version, former_defaults } = await w.service('db')
   assert.equal([version, former_defaults], [1, undefined])
   await w.stop()

@@ -48,8 +48,10 @@ export function mergedDocument(
   )
   if (merged.secrets !== document.secrets)
     merged.secrets = { ...Object.fromEntries(others), ...(after.secrets as object) }
-  if (merged.ports !== document.ports)
-    merged.ports = withPrivacyOf(document.ports, before.ports as Ports, after.ports as Ports)
+  if (merged.ports !== document.ports) {
+    merged.ports = withPrivacyOf(document, before.ports as Ports, after.ports as Ports)
+    delete merged.private_ports
+  }
   // A script that changes the image may not know that the service has data.
   merged.storage ??= document.storage
   // The app's `cmd` or `args` may stand for both fields.
@@ -62,9 +64,10 @@ export function mergedDocument(
 }
 
 /** A free port stays as private as it is, unless a label of the app has decided that, or does so now. */
-function withPrivacyOf(stored: Ports, before: Ports = {}, after: Ports = {}): Ports {
+function withPrivacyOf(stored: Service['document'], before: Ports = {}, after: Ports = {}): Ports {
   return mapValues(after, (port, name) => {
-    const kept = asTable(stored[name]).private
+    const own = stored.ports[name]
+    const kept = own === 0 ? stored.private_ports : asTable(own).private
     const isLabelled = asTable(before[name]).private !== undefined
     if (kept === undefined || isLabelled || asTable(port).host) return port
     return { ...asTable(port), private: asTable(port).private ?? kept }

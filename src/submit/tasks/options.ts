@@ -60,7 +60,7 @@ export const taskSettings = {
     'NAME',
   ),
   publish: option.list(
-    "with --net: forward a port of the host to a port of the task, for all machines, whatever the host's firewall says about input",
+    'with --net: forward a port of the host to a port of the task, and open it to all machines',
     '[HOST:]PORT',
     { short: 'p' },
   ),
