@@ -22,6 +22,7 @@ import {
   detailsOf,
   objectsText,
 } from '../../../src/security/audit/index.ts'
+import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { type Incoming, type Respond, serve } from '../core/requests.ts'
 import { saveWorkload } from '../core/state.ts'
 import { type StoredRecord, storedAs } from '../core/store.ts'
@@ -58,6 +59,7 @@ import {
 } from './idempotency.ts'
 import { documentsOf, namespacesFor, resolveNames } from './namespaces.ts'
 import { isInTeam, namesIn } from './needs.ts'
+import { needsEnforcement } from './network-access.ts'
 import { hasTeamDocuments, refusalOfSettings, withTeamUsers } from './team-documents.ts'
 
 interface ApiState extends SchedulerState, IdempotencyState {
@@ -199,13 +201,15 @@ function checkAndDispatch(
 /**
  * Answers that say why work waits need to know where room is kept for it, and who holds the offers once
  * it has waited for long. A plan needs to know the room on the agents for groups that must be on one
- * host, and for updates that need more of it.
+ * host, and for updates that need more of it, and which agents cannot close a port.
  */
 function withFacts(state: PlacementState, call: WorkCall, then: () => void): void {
   const { cx, waits, heldOffers, keptRooms, driver, surveyor } = state
   const { type } = call
   const isPlan = type === 'APPLY_WORK' && call.apply_work.plan === true
-  if (isPlan && (hasTies(documentsOf(call)) || mayLackRoom(state, documentsOf(call)))) {
+  const needsAgents = (documents: WorkloadDocuments) =>
+    hasTies(documents) || mayLackRoom(state, documents) || needsEnforcement(state, documents)
+  if (isPlan && needsAgents(documentsOf(call))) {
     surveyor.refresh(then)
     return
   }

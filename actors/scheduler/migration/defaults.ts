@@ -19,9 +19,15 @@ import { ServiceWorkload } from '../services/workload.ts'
 import { composeRestart } from './compose-restart.ts'
 import type { Defaults, Document, FormerDefault } from './former-default.ts'
 import { openPorts } from './open-ports.ts'
+import { openServices } from './open-services.ts'
 import { formerUser } from './users.ts'
 
-const formerDefaults: readonly FormerDefault[] = [composeRestart, formerUser, openPorts]
+const formerDefaults: readonly FormerDefault[] = [
+  composeRestart,
+  formerUser,
+  openPorts,
+  openServices,
+]
 
 interface Kept<D> {
   readonly document: D
