@@ -44,6 +44,12 @@ export const ReportData = message(
   Type.Object({ ...executor, data: Bytes }),
 )
 
+export const ExecutorIdle = message(
+  'EXECUTOR_IDLE',
+  'The program asks to be shut down, unless it has an unfinished task.',
+  Type.Object(executor),
+)
+
 /** The actor's last message. It ends all tasks without a terminal status. */
 export const ExecutorEnded = message(
   'EXECUTOR_ENDED',
@@ -71,6 +77,7 @@ export const executorToAgent = [
   ExecutorSubscribed,
   ReportStatus,
   ReportData,
+  ExecutorIdle,
   ExecutorEnded,
 ] as const
 

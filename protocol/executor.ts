@@ -70,7 +70,13 @@ export const MessageCall = call('MESSAGE', 'Sends data to the framework, deliver
   message: Type.Object({ data: Bytes }),
 })
 
-export const HeartbeatCall = call('HEARTBEAT', 'Keeps the connection alive. Ids are ignored.', {})
+export const HeartbeatCall = call('HEARTBEAT', 'Keeps the connection alive. Ids are ignored.', {
+  /**
+   * Meseta only. True: the agent shuts the executor down, unless it has an unfinished task. An executor
+   * that simply exits would fail a task that is on its way.
+   */
+  idle: Type.Optional(Type.Boolean()),
+})
 
 /** All calls, in the order in which an executor makes them. */
 export const executorCalls = [SubscribeCall, UpdateCall, MessageCall, HeartbeatCall] as const

@@ -10,6 +10,14 @@ const here = import.meta.url ? fileURLToPath(import.meta.url) : __filename
  * `src`.
  */
 const base = here.slice(0, here.lastIndexOf(`${sep}src${sep}`))
+const packageFolder = basename(base) === 'dist' ? dirname(base) : base
+
+/** The Node that runs this installation, its npm package, and the folder that has its Python package. */
+export const installedSdks = {
+  node: process.execPath,
+  package: packageFolder,
+  python: join(base, 'src', 'python'),
+} as const
 
 /**
  * The file of a module that is started by its path, not imported.
@@ -33,8 +41,7 @@ export function installedFolders(): string[] {
   const node = dirname(process.execPath)
   // Package managers put the dependencies beside a package, or further up.
   const packages = /^.*?\/node_modules(?=\/)/.exec(base)?.[0]
-  const own = packages ?? (basename(base) === 'dist' ? dirname(base) : base)
-  return [node, join(node, '..', 'lib'), own]
+  return [node, join(node, '..', 'lib'), packages ?? packageFolder]
 }
 
 /** A source file in another language, which the build copies. */

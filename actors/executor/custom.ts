@@ -12,6 +12,7 @@ import { decode, decodeLimits, encode } from '../../protocol/codec.ts'
 import {
   agentToExecutor,
   ExecutorEnded,
+  ExecutorIdle,
   ExecutorSubscribed,
   ReportData,
   ReportStatus,
@@ -44,6 +45,7 @@ import {
   endpointVariables,
   executorVariables,
   idsOf,
+  sdkVariables,
   userRequestOf,
 } from './environment.ts'
 import { httpLoginVariables, loginVariables, makeLogin, needsLogin, renewLogin } from './login.ts'
@@ -167,6 +169,7 @@ function programOf(state: CustomState, cx: Context): Result<Program> {
   const names = subjects(cx.cluster)
   const env = {
     ...executorVariables(state.args.context),
+    ...sdkVariables(state.args.context),
     ...endpointVariables(state.args.agent, cx.host.env().MESETA_AGENT_ENDPOINT),
     ...httpLoginVariables(state.args.context, cx.ports),
     MESETA_NATS_URL: state.args.natsUrl,
@@ -207,8 +210,11 @@ function receive(state: CustomState, { data, reply }: Delivery, cx: Context): vo
 
 /** Returns why the call is refused; undefined if it is valid. */
 function take(state: CustomState, call: api.Call, cx: Context): Failure | undefined {
-  if (call.type === 'HEARTBEAT') return undefined
   const ids = idsOf(state.args)
+  if (call.type === 'HEARTBEAT') {
+    if (call.idle) cx.send(state.args.owner, ExecutorIdle, ids)
+    return undefined
+  }
   if (
     call.executor_id.value !== ids.executor_id.value ||
     call.framework_id.value !== ids.framework_id.value

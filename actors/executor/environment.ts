@@ -6,6 +6,7 @@ import type { FrameworkCapabilityType, FrameworkInfo } from '../../protocol/v1/f
 import type { DurationInfo } from '../../protocol/v1/ids.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { installedSdks } from '../../src/installed.ts'
 import type { Pid } from '../../src/runtime/index.ts'
 import type { ContainerPaths, HostSupport, TeamSettings, UserRequest } from '../containers/index.ts'
 
@@ -85,6 +86,16 @@ export function executorVariables(context: ExecutorContext): Record<string, stri
     variables.MESOS_SUBSCRIPTION_BACKOFF_MAX = durationText(context.subscriptionBackoffMs)
   }
   return variables
+}
+
+/** What an executor on an SDK needs: this installation, and when to give up a silent agent. */
+export function sdkVariables({ recoveryTimeoutMs }: ExecutorContext): Record<string, string> {
+  return {
+    MESETA_EXECUTOR_NODE: installedSdks.node,
+    MESETA_EXECUTOR_PACKAGE: installedSdks.package,
+    MESETA_EXECUTOR_PYTHONPATH: installedSdks.python,
+    MESOS_RECOVERY_TIMEOUT: durationText(recoveryTimeoutMs),
+  }
 }
 
 /** Mesos' default port for agents. */

@@ -144,6 +144,7 @@ const behaviour = table<State, typeof messages, GroupArgs>({
     },
     EXECUTOR_SUBSCRIBED: () => undefined,
     REPORT_DATA: () => undefined,
+    EXECUTOR_IDLE: () => undefined,
   },
 })
 

@@ -118,6 +118,8 @@ executorCall.UPDATE:
   update.status: It needs a new uuid of 16 bytes, and the source SOURCE_EXECUTOR.
 executorCall.MESSAGE:
   message.data: Any bytes.
+executorCall.HEARTBEAT:
+  idle: Meseta only. If true, the agent shuts the executor down, unless it has an unfinished task.
 executorEvent.ACKNOWLEDGED:
   acknowledged.uuid: That of the update.
 executorEvent.MESSAGE:
@@ -168,7 +170,7 @@ FrameworkInfo:
   name: For people.
   id: Any instance that subscribes with this id takes over.
   failover_timeout: For how many seconds its tasks keep running while it is disconnected.
-  checkpoint: Whether its tasks survive a restart of their agent. It cannot change.
+  checkpoint: Whether its tasks survive a restart of their agent. It cannot be turned off again.
   role: Its role. Only without the capability MULTI_ROLE.
   roles: Its roles. Only with the capability MULTI_ROLE.
   hostname: Where its scheduler runs, for people.
@@ -286,6 +288,7 @@ ExecutorInfo:
   name: For people.
   source: Deprecated.
   data: Any bytes, for the executor.
+  reuse: Meseta only, in LAUNCH. If an executor with this id runs on the agent, the task goes to it, and only `command.user` must be the same. If none runs and the command is missing, the task is dropped.
 TaskStatus:
   .: The state of a task. Expect duplicates.
   message: For people.

@@ -118,6 +118,8 @@ const executorInfo = Type.Object({
   discovery: Type.Optional(DiscoveryInfo),
   shutdown_grace_period: Type.Optional(DurationInfo),
   labels: Type.Optional(Labels),
+  /** Meseta only, in LAUNCH: if an executor with this id runs on the agent, the task goes to it. */
+  reuse: Type.Optional(Type.Boolean()),
 })
 export interface ExecutorInfo extends Static<typeof executorInfo> {}
 export const ExecutorInfo = named<ExecutorInfo>('ExecutorInfo', executorInfo)

@@ -6,6 +6,7 @@ import {
   ShutdownExecutor,
   ShutdownFramework,
 } from '../../protocol/agent.ts'
+import { installedSdks } from '../../src/installed.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { ExecutorProgram, executorInfo, executorTask } from '../support/executor-program.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -57,6 +58,9 @@ test('a program gets its subjects and its context in the environment', async () 
     MESETA_IP: '192.0.2.1',
     MESETA_EXECUTOR_CALL: `meseta.executor.A1.F1.e1.${container}.call`,
     MESETA_EXECUTOR_EVENT: `meseta.executor.A1.F1.e1.${container}.event`,
+    MESETA_EXECUTOR_NODE: process.execPath,
+    MESETA_EXECUTOR_PACKAGE: installedSdks.package,
+    MESETA_EXECUTOR_PYTHONPATH: installedSdks.python,
     MESOS_FRAMEWORK_ID: 'F1',
     MESOS_EXECUTOR_ID: 'e1',
     MESOS_SLAVE_ID: 'A1',
@@ -576,6 +580,21 @@ test("if the executor's actor crashes, the program is killed and its tasks fail"
   assert.equal(lab.outcome('t1'), ['TASK_FAILED', 'REASON_EXECUTOR_TERMINATED'])
   assert.equal(lab.alive, [])
   assert.equal(exits(lab), [-1])
+  await lab.world.stop()
+})
+
+test('an executor that calls itself idle is shut down, unless a task is on its way', async () => {
+  const { lab, program } = await subscribed()
+  await program.call({ type: 'HEARTBEAT', idle: true })
+  assert.equal(program.take(), [])
+  await program.update('t1', 'TASK_FINISHED')
+  program.take()
+  await program.call({ type: 'HEARTBEAT' })
+  assert.equal(program.take(), [])
+  await program.call({ type: 'HEARTBEAT', idle: true })
+  assert.equal(program.take(), ['SHUTDOWN'])
+  await lab.run([executorTask('t2', executor)], { executor, launch_executor: false })
+  assert.equal(lab.outcome('t2'), ['TASK_DROPPED', 'REASON_EXECUTOR_TERMINATED'])
   await lab.world.stop()
 })
 

@@ -1,6 +1,13 @@
 /** What a framework is told of its executors. */
-import { ExitedExecutor } from '../../protocol/agent.ts'
-import { type Document, launch, MASTER, masterWorld, task } from '../support/master-world.ts'
+import { ExitedExecutor, RunTasks } from '../../protocol/agent.ts'
+import {
+  type Document,
+  launch,
+  MASTER,
+  masterWorld,
+  scalar,
+  task,
+} from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('master: executors')
@@ -31,6 +38,47 @@ test('the end of an executor is reported with its wait status', async () => {
     const { failure } = framework.of('FAILURE').at(-1)
     assert.equal([failure.executor_id, failure.status], [executor_id, told])
   }
+  await m.stop()
+})
+
+test('a task with reuse goes to the running executor of its user, and is dropped without one', async () => {
+  const m = await masterWorld()
+  const agent = await m.agent('a1')
+  const framework = await m.framework()
+  const executor_id = { value: 'e' }
+  const resources = [scalar('cpus', 0.1)]
+  const command = { value: 'serve', user: 'ann' }
+  const run = async (id: string, fields: object) => {
+    const offer = await framework.offer()
+    const { command: _, ...rest } = task(id, offer, resources)
+    const executor = { executor_id, reuse: true, ...fields }
+    await framework.accept(offer, [launch({ ...rest, executor })])
+  }
+  await run('early', { command: { user: 'ann' } })
+  await run('first', { command, resources })
+  await run('brief', { command: { user: 'ann' } })
+  await run('other resources', { command, resources: [scalar('cpus', 0.2)] })
+  await run('other user', { command: { user: 'bob' } })
+  assert.equal(
+    framework.updates.map(({ task_id, reason }) => [task_id.value, reason]),
+    [
+      ['early', 'REASON_EXECUTOR_TERMINATED'],
+      ['other user', 'REASON_TASK_INVALID'],
+    ],
+  )
+  const sent = agent
+    .got(RunTasks)
+    .map(({ tasks: [task], executor, launch_executor }: Document) => [
+      task.name,
+      task.executor.command.value,
+      executor.command.value,
+      launch_executor,
+    ])
+  assert.equal(sent, [
+    ['first', 'serve', 'serve', true],
+    ['brief', undefined, 'serve', false],
+    ['other resources', undefined, 'serve', false],
+  ])
   await m.stop()
 })
 

@@ -118,6 +118,7 @@ export class ContainerLab {
           cx.send(cx.from, StatusTaken, { task_id: status.task_id, uuid: status.uuid })
         },
         REPORT_DATA() {},
+        EXECUTOR_IDLE() {},
         EXECUTOR_SUBSCRIBED() {},
         EXECUTOR_ENDED() {},
       },

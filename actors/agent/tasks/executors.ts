@@ -50,6 +50,10 @@ export const executors: AgentHandlers = {
     const executor = find(state, body)
     if (executor !== undefined) onSubscribed(state, executor, body, cx)
   },
+  EXECUTOR_IDLE(state, body, cx) {
+    const executor = find(state, body)
+    if (executor?.phase === 'running' && !hasWork(executor)) end(state, executor, cx)
+  },
   EXECUTOR_ENDED(state, body, cx) {
     const executor = find(state, body)
     if (executor !== undefined) onExecutorEnded(state, executor, body, cx)

@@ -15,10 +15,11 @@ import { sendStatus } from '../books/events.ts'
 import { addExecutor, hasExecutor } from '../books/executors.ts'
 import { oncePerDocument } from '../books/interning.ts'
 import type { Framework } from '../books/state.ts'
-import { masterStatus } from '../books/statuses.ts'
+import { masterStatus, stateForFramework } from '../books/statuses.ts'
 import { addTask, countRefusal } from '../books/tasks.ts'
 import { repeatAcknowledgement } from '../tasks/statuses.ts'
 import { type Acceptance, availableTo, use } from './accept-state.ts'
+import { resolveExecutor } from './reused-executor.ts'
 import {
   type Claimed,
   type LaunchContext,
@@ -36,18 +37,24 @@ export function launch(acceptance: Acceptance, { id, launch }: OfferOperation): 
   /** By executor id. The empty id stands for command tasks. */
   const batches = new Map<string, { tasks: TaskInfo[]; executor?: ExecutorInfo; start: boolean }>()
   for (const info of launch?.task_infos ?? []) {
-    const task = normaliseTask(info, context)
+    const given = normaliseTask(info, context)
     // Tasks with equal resources then share one check.
-    task.resources = acceptance.state.interned.resources(task.resources ?? [])
+    given.resources = acceptance.state.interned.resources(given.resources ?? [])
+    const resolved = resolveExecutor(given, context)
+    if (resolved === undefined) {
+      const message = `the executor ${given.executor?.executor_id.value} is not running`
+      refuseTask(acceptance, given, 'TASK_DROPPED', 'REASON_EXECUTOR_TERMINATED', message)
+      continue
+    }
+    const { task, executor } = resolved
     const verdict =
       id === undefined
-        ? validateTask(task, context, availableTo(acceptance))
+        ? validateTask(executor ? { ...task, executor } : task, context, availableTo(acceptance))
         : ({ ok: false, problem: 'operation.id: must not be set for LAUNCH' } as const)
     if (!verdict.ok) {
       taskError(acceptance, task, 'REASON_TASK_INVALID', verdict.problem)
       continue
     }
-    const { executor } = task
     const key = executor?.executor_id.value ?? ''
     const batch = batches.get(key)
     const head = batch === undefined ? headSize(acceptance, executor) : 0
@@ -139,19 +146,29 @@ function launchContext({ framework, agent, role }: Acceptance): LaunchContext {
 }
 
 export function taskError(
+  acceptance: Acceptance,
+  task: TaskInfo,
+  reason: TaskStatusReason,
+  message: string,
+): void {
+  refuseTask(acceptance, task, 'TASK_ERROR', reason, message)
+}
+
+function refuseTask(
   { state, framework, agent, cx }: Acceptance,
   { task_id, executor }: TaskInfo,
+  end: 'TASK_ERROR' | 'TASK_DROPPED',
   reason: TaskStatusReason,
   message: string,
 ): void {
   const status = {
-    ...masterStatus(task_id.value, 'TASK_ERROR', cx),
+    ...masterStatus(task_id.value, stateForFramework(framework, end), cx),
     reason,
     message: clipped(message),
     agent_id: { value: agent.id },
     ...(executor !== undefined && { executor_id: executor.executor_id }),
   }
-  countRefusal(state, status)
+  if (end === 'TASK_ERROR') countRefusal(state, status)
   sendStatus(state, framework, status, cx)
 }
 

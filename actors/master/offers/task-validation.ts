@@ -185,6 +185,9 @@ function ownExecutorProblem(task: TaskInfo, context: LaunchContext): Problem {
 
 function executorProblem(executor: ExecutorInfo, context: LaunchContext): Problem {
   const { executor_id, type, command, container, shutdown_grace_period, framework_id } = executor
+  const running = context.runningExecutor(executor_id.value)
+  // It was checked at its start, and has lost the values of its secrets since.
+  if (executor === running) return undefined
   const id = idProblem(executor_id.value)
   if (id !== undefined) return `executor.executor_id.value: ${id}`
   if (type === 'DEFAULT') {
@@ -205,7 +208,6 @@ function executorProblem(executor: ExecutorInfo, context: LaunchContext): Proble
   if (container?.linux_info?.share_cgroups === true) {
     return 'executor.container.linux_info.share_cgroups: must not be true'
   }
-  const running = context.runningExecutor(executor_id.value)
   if (running && !isSameExecutor(running, executor)) {
     return `executor: differs from the running executor '${executor_id.value}' on the agent`
   }
