@@ -233,6 +233,7 @@ function entryPoints() {
     'src/containers/images/main.ts',
     'src/containers/volumes/main.ts',
     'src/containers/volumes/sent-files-main.ts',
+    'src/framework/executor/session-main.ts',
     'src/modules/shared-packages.ts',
     'src/modules/worker-main.ts',
     'src/names/main.ts',
