@@ -145,7 +145,7 @@ async function bundle() {
  * Returns the paths of the copies.
  */
 function copyOtherLanguages() {
-  const isShipped = /\.scala$|^python\/(?:pyproject\.toml|meseta\/(?:\w+\.py|py\.typed))$/
+  const isShipped = /\.scala$|^python\/(?:LICENSE|pyproject\.toml|meseta\/(?:\w+\.py|py\.typed))$/
   const folder = join(root, 'src')
   const files = below(folder).filter((path) => isShipped.test(relative(folder, path)))
   return files.map((path) => {
