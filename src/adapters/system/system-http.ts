@@ -82,7 +82,8 @@ export const systemHttp: Http = {
           if (outgoing.socket) return serve()
           return new Promise((resolve) => outgoing.once('socket', resolve)).then(serve)
         },
-        { overrideGlobalObjects: false },
+        // A request in HTTP/1.0, such as HAProxy's health check, may name no host.
+        { overrideGlobalObjects: false, hostname: 'localhost' },
       ),
     )
     const counts = watchConnections(server, connectionsMax)

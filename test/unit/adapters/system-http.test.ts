@@ -39,6 +39,15 @@ test('beyond the limit, the connection that was idle for longest gives way', asy
   await server.close(0)
 })
 
+test('a request in HTTP/1.0 needs no host', async () => {
+  const server = await listen()
+  const connection = new RawConnection(server.port)
+  connection.send('GET /readyz HTTP/1.0\r\n\r\n')
+  await connection.has('a success', (received) => received.startsWith('HTTP/1.1 200 '))
+  connection.end()
+  await server.close(0)
+})
+
 test('a connection gives way after pipelined requests too', async () => {
   const server = await listen()
   const pipelining = new RawConnection(server.port)
