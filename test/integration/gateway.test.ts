@@ -80,7 +80,7 @@ test('calls are checked in order', slow, async () => {
   const rows: Array<[number, string, string, Record<string, string | undefined>]> = [
     [405, 'GET /api/v1', '', {}],
     [400, 'POST /api/v1', '{}', { 'Content-Type': undefined }],
-    [415, 'POST /api/v1', '{}', { 'Content-Type': 'application/json; charset=utf-8' }],
+    [415, 'POST /api/v1', '{}', { 'Content-Type': 'text/plain; application/json' }],
     [400, 'POST /api/v1', '{}', { 'Content-Type': 'application/x-protobuf' }],
     [400, 'POST /api/v1', '[]', {}],
     [400, 'POST /api/v1', '{"type":', {}],
@@ -93,6 +93,12 @@ test('calls are checked in order', slow, async () => {
     [431, 'POST /api/v1', '{}', { Long: 'x'.repeat(70_000) }],
     [200, 'POST /api/v1', '{"type":"GET_HEALTH","get_metrics":null}', {}],
     [200, 'POST /api/v1', '{"type":"GET_HEALTH"}', { Accept: 'text/html\r\nAccept: */*' }],
+    [
+      200,
+      'POST /api/v1',
+      '{"type":"GET_HEALTH"}',
+      { 'Content-Type': 'Application/JSON; charset=utf-8' },
+    ],
     [200, 'POST /api/v1/', '{"type":"GET_HEALTH"}', { Accept: 'text/html, */*;q=0.1' }],
   ]
   for (const [status, line, body, headers] of rows) {

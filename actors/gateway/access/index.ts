@@ -8,6 +8,7 @@ import { type Failure, MesetaError } from '../../../protocol/errors.ts'
 import type { Reply } from '../../../protocol/message.ts'
 import { GetAcls } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { mediaTypeOf } from '../../../src/base/media-type.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
 import {
   type AclDocument,
@@ -150,7 +151,7 @@ export function requiredAccessLevel({ url, method, headers }: Request): AccessLe
   if (publicPaths.has(own) || own === executorPath) return 'free'
   // The body of these says later what they want. A stream of input for a container is always a
   // change.
-  const isCall = wires.some((wire) => wire === headers.get('content-type'))
+  const isCall = wires.some((wire) => wire === mediaTypeOf(headers.get('content-type')))
   if (own === '/api/v1' && isCall) return 'call'
   if (!['GET', 'HEAD'].includes(method)) return 'write'
   return scopesByPath.get(own) ?? 'read'

@@ -1,6 +1,7 @@
 /** `POST /api/v1` of an agent: its operator API. */
 
 import { validateAgentCall } from '../../../protocol/operator/index.ts'
+import { mediaTypeOf } from '../../../src/base/media-type.ts'
 import { agentCaller, askAgent } from '../cluster/ask-agent.ts'
 import type { GatewayContext } from '../context.ts'
 import { fileCall } from '../files/calls.ts'
@@ -16,7 +17,7 @@ import { agentLog, agentLogFiles, pidOf } from './log.ts'
 /** Rejects with CallRefused. */
 export async function handleAgentCall(request: Request, agent: string, context: GatewayContext) {
   const ask = agentCaller(agent, context)
-  const type = request.headers.get('content-type')
+  const type = mediaTypeOf(request.headers.get('content-type'))
   if (request.method === 'POST' && type === 'application/recordio')
     return attachInput(request, ask, context.options.body_bytes_max)
   const document = await readCall(request, 'agent.Call', context)

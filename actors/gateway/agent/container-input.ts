@@ -6,6 +6,7 @@
 import { callLimits, decode } from '../../../protocol/codec.ts'
 import { WriteSession } from '../../../protocol/sessions.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
+import { mediaTypeOf } from '../../../src/base/media-type.ts'
 import { type Input, type SessionCall, writeSession } from '../../../src/cluster/session.ts'
 import { readRecords } from '../http/recordio.ts'
 import { CallRefused, checked, empty, invalid, text } from '../http/responses.ts'
@@ -22,7 +23,7 @@ export async function attachInput(
   bytesMax: number,
 ): Promise<Response> {
   const inner = request.headers.get('message-content-type')
-  const wire = wires.find((each) => each === inner)
+  const wire = wires.find((each) => each === mediaTypeOf(inner))
   if (wire === undefined)
     return text(inner === null ? 400 : 415, `Message-Content-Type must be ${wires.join(' or ')}.`)
   // Once the client is gone, a command that does not read is not waited for.

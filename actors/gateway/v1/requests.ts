@@ -3,6 +3,7 @@
 import { callLimits, decode, formatOf } from '../../../protocol/codec.ts'
 import { dryRunProblem } from '../../../protocol/dry-run.ts'
 import type { Result } from '../../../protocol/result.ts'
+import { mediaTypeOf } from '../../../src/base/media-type.ts'
 import { takeBytes } from '../../../src/base/request-with-bytes.ts'
 import { callRefusal } from '../access/index.ts'
 import type { GatewayContext } from '../context.ts'
@@ -31,16 +32,16 @@ export async function readCall(
   return document
 }
 
-/** The format of a call's body. @throws BadRequest */
+/** The format of a call's body. Mesos refuses a `charset`, which many clients add. @throws BadRequest */
 function callWire({ method, headers }: Request): Wire {
   if (method !== 'POST')
     throw badRequest(405, `${method} is not allowed here: use POST.`, { allow: 'POST' })
   const type = headers.get('content-type')
   if (type === null) throw badRequest(400, `The header Content-Type is missing: send ${wires[0]}.`)
-  const wire = wires.find((each) => each === type)
+  const wire = wires.find((each) => each === mediaTypeOf(type))
   if (wire !== undefined) return wire
   const taken = wires.join(' or ')
-  throw badRequest(415, `Content-Type must be exactly ${taken}, not ${JSON.stringify(type)}.`)
+  throw badRequest(415, `Content-Type must be ${taken}, not ${JSON.stringify(type)}.`)
 }
 
 /** @throws BadRequest */

@@ -2,8 +2,10 @@
  * The connections of an HTTP server, and requests that it refuses by itself. At the limit, the
  * connection that has been idle for longest is closed, so idle clients cannot lock out others.
  */
+
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
+import { mediaTypeOf } from '../../base/media-type.ts'
 import type { HttpRefusal } from '../../runtime/ports.ts'
 
 /** Node's error codes for requests that it refuses. Any other code means a malformed request. */
@@ -57,7 +59,7 @@ export function watchConnections(server: Server, max: number) {
   server.on('request', ({ headers, socket }, response) => {
     const connection = bySocket.get(socket) ?? connectionOf(socket)
     if (connection === undefined) return
-    connection.isStreaming = headers['content-type'] === streamType
+    connection.isStreaming = mediaTypeOf(headers['content-type']) === streamType
     connection.requests++
     idle.delete(connection)
     response.on('close', () => {
