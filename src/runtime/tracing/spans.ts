@@ -95,7 +95,17 @@ export function messagingSpan(
   }
 }
 
-/** The `error.type` of what a program has thrown. */
+/**
+ * The `error.type` of what a program has thrown: its class. An error inherits its `name` from a base
+ * class, so that counts only if it is the name of none, as for an AbortError.
+ */
 export function errorTypeOf(error: unknown): string {
-  return error instanceof Error ? error.name : '_OTHER'
+  const classes: string[] = []
+  let prototype = typeof error === 'object' && error !== null && Object.getPrototypeOf(error)
+  for (; prototype; prototype = Object.getPrototypeOf(prototype)) {
+    const name = prototype.constructor?.name
+    if (name && name !== 'Object') classes.push(name)
+  }
+  const name = error instanceof Error && error.name
+  return name && !classes.includes(name) ? name : (classes[0] ?? '_OTHER')
 }
