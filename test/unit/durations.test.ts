@@ -13,8 +13,8 @@ test('a slow measurement leaves the percentiles after five minutes, but stays co
   nowMs = 300_000
   assert.is(durations.gauges('write')['write/p99'], 3)
   nowMs = 600_000
-  const { 'write/p99': p99, 'write/count': count } = durations.gauges('write')
-  assert.equal([p99, count], [0, 2])
+  const { 'write/p99': p99, 'write/count': count, 'write/sum': sum } = durations.gauges('write')
+  assert.equal([p99, count, sum], [0, 2, 903])
 })
 
 test.run()

@@ -210,12 +210,16 @@ function durationFamilies(values: MetricValues): Family[] {
       const ms = values.get(`${source}/${part}`)
       return ms === undefined ? [] : [{ labels: { quantile }, value: ms / 1000 }]
     })
-    const count = values.get(`${source}/count`)
+    const [sumMs, count] = [values.get(`${source}/sum`), values.get(`${source}/count`)]
     return {
       name: `meseta_${measured}_seconds`,
       type: 'summary',
       help,
-      samples: count === undefined ? samples : [...samples, { suffix: '_count', value: count }],
+      samples: [
+        ...samples,
+        ...(sumMs === undefined ? [] : [{ suffix: '_sum', value: sumMs / 1000 }]),
+        ...(count === undefined ? [] : [{ suffix: '_count', value: count }]),
+      ],
     }
   })
 }

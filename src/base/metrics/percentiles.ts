@@ -13,12 +13,14 @@ export class Durations {
   readonly #addedMs = new Float64Array(keptMax)
   readonly #monotonic: () => number
   #count = 0
+  #sumMs = 0
 
   constructor(monotonic: () => number) {
     this.#monotonic = monotonic
   }
 
   add(ms: number): void {
+    this.#sumMs += ms
     this.#addedMs[this.#count % keptMax] = this.#monotonic()
     this.#last[this.#count++ % keptMax] = ms
   }
@@ -33,6 +35,7 @@ export class Durations {
     return {
       [name]: this.#last[Math.max(0, this.#count - 1) % keptMax]!,
       [`${name}/count`]: this.#count,
+      [`${name}/sum`]: this.#sumMs,
       [`${name}/min`]: sorted[0] ?? 0,
       [`${name}/max`]: at(1),
       ...Object.fromEntries(

@@ -6,7 +6,7 @@ import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('allocator metrics')
 
-const parts = ['count', 'min', 'max', 'p50', 'p90', 'p95', 'p99', 'p999', 'p9999'].map(
+const parts = ['count', 'sum', 'min', 'max', 'p50', 'p90', 'p95', 'p99', 'p999', 'p9999'].map(
   (part) => `/${part}`,
 )
 const timings = () => ({ run: new Durations(() => 0), latency: new Durations(() => 0) })
