@@ -7,6 +7,7 @@ import Type, { type Static } from 'typebox'
 import { DiskSpace } from './disk-space.ts'
 import { message } from './message.ts'
 import { Bytes } from './schema.ts'
+import { TaskFileCall, TaskPlace } from './task-files.ts'
 import { Policy } from './teams.ts'
 import { UsageBatch } from './usage.ts'
 import { AgentCapabilityType, AgentInfo, DrainConfig } from './v1/agent.ts'
@@ -284,6 +285,24 @@ export const FrameworkMessage = message(
   Type.Object({ epoch: Epoch, framework_id: FrameworkId, executor_id: ExecutorId, data: Bytes }),
 )
 
+export const ServeTaskFile = message(
+  'SERVE_TASK_FILE',
+  "A framework's call for the files of a task. The agent confirms at once, and then answers the framework.",
+  Type.Object({
+    epoch: Epoch,
+    call: TaskFileCall,
+    /** Replaces the one in the call. */
+    place: TaskPlace,
+    /** The subject and the format for the answer. */
+    reply: Type.String(),
+    format: Type.Enum(['msgpack', 'json']),
+    login: Type.Optional(Type.String()),
+    /** The login may use any framework id, so it needs the permissions of an operator who reads files. */
+    needs_access: Type.Boolean(),
+  }),
+  Type.Object({}),
+)
+
 /** Makes the agent resend the first unacknowledged status of each of its tasks. */
 export const UpdateFrameworkInfo = message(
   'UPDATE_FRAMEWORK_INFO',
@@ -378,6 +397,7 @@ export const masterToAgent = [
   ApplyOperation,
   AcknowledgeOperation,
   FrameworkMessage,
+  ServeTaskFile,
   UpdateFrameworkInfo,
   ShutdownExecutor,
   ShutdownFramework,

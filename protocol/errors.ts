@@ -150,8 +150,19 @@ export const errors = {
     advice: 'An executor can only talk to the agent that started it. Exit.',
   },
   UNKNOWN_TASK: {
-    message: 'The task {task_id} is not known.',
-    advice: 'It may have ended; reconcile to learn its state.',
+    message:
+      'The master knows no task {task_id} of this framework. It forgets ended tasks after a while.',
+    advice: "Check the id, or pass the task's status, which names its agent.",
+  },
+  TASK_NOT_STARTED: {
+    message: 'The task {task_id} has no sandbox on {hostname} yet.',
+    advice: 'Ask again when the task runs.',
+  },
+  NO_SANDBOX: {
+    message:
+      'The task {task_id} has no sandbox on {hostname}: it has never started there, or the agent has removed its files.',
+    advice:
+      'Read files soon after a task ends. An agent removes them after its gc_delay, or earlier if its disk fills up.',
   },
   INCOMPATIBLE_AGENT: {
     message: 'The agent cannot continue as {agent_id}: {difference}.',
@@ -362,6 +373,7 @@ export class MesetaError extends Error {
 const notes: Partial<Record<ErrorCode, string>> = {
   NOT_FOUND:
     'Operators get this for an unknown task, framework, agent or file; `details.kind` says which.',
+  UNKNOWN_TASK: 'Sent to a framework that asks for the files of a task; operators get NOT_FOUND.',
   UNKNOWN_FRAMEWORK: 'Sent to the framework itself; operators get NOT_FOUND.',
 }
 
@@ -369,7 +381,6 @@ const notes: Partial<Record<ErrorCode, string>> = {
 const unused: Partial<Record<ErrorCode, string>> = {
   INVALID_TASK: 'the task ends as TASK_ERROR',
   LAUNCH_FAILED: 'the task ends as TASK_FAILED with REASON_CONTAINER_LAUNCH_FAILED',
-  UNKNOWN_TASK: 'operators get NOT_FOUND, a framework the status TASK_UNKNOWN or TASK_GONE',
   STALE_EPOCH: 'messages from a former leader are ignored',
   ACTOR_FAILED: 'callers waiting for an actor that fails get ACTOR_DIED',
 }

@@ -11,6 +11,7 @@ import { CompactOffers, CompactOffersCapability, OfferRanges } from './compact-o
 import { DroppedCall } from './dropped-calls.ts'
 import { type AnyOf, type Member, member, validator } from './family.ts'
 import { Bytes, Double, Int32, named, Uint64 } from './schema.ts'
+import { ListTaskFilesCall, ReadTaskFileCall, wrongTaskFileId } from './task-files.ts'
 import { MasterInfo } from './v1/agent.ts'
 import { KillPolicy } from './v1/command.ts'
 import {
@@ -310,6 +311,8 @@ export const schedulerCalls = [
   RequestCall,
   UpdateFrameworkCall,
   DisconnectCall,
+  ReadTaskFileCall,
+  ListTaskFilesCall,
 ] as const
 
 /** Any call; `type` tells which. */
@@ -354,6 +357,9 @@ export function brokenRule(call: Call): BrokenRule | undefined {
       return wrongIdField('shutdown', call.shutdown)
     case 'MESSAGE':
       return wrongIdField('message', call.message)
+    case 'READ_TASK_FILE':
+    case 'LIST_TASK_FILES':
+      return wrongTaskFileId(call)
     default:
       // Invalid ids within ACCEPT fail task by task at the launch; other calls only look ids up.
       return undefined

@@ -41,6 +41,7 @@ import {
 } from './master/registration.ts'
 import { metering } from './meter/index.ts'
 import { onLaunchedCrashed } from './operator/launched/lifecycle.ts'
+import { taskFiles } from './operator/task-files.ts'
 import { AgentOptions } from './options.ts'
 import { operations } from './resources/operations.ts'
 import type { AgentArgs } from './start/args.ts'
@@ -67,6 +68,7 @@ const behaviour = statechart<AgentState, typeof messages, AgentArgs>({
     ...executors,
     ...statuses,
     ...metering,
+    ...taskFiles,
   },
   admits,
   settled,

@@ -30,4 +30,5 @@ export {
 } from './run-tasks.ts'
 export { type SchedulerCallbacks, type SchedulerOptions, scheduler } from './scheduler.ts'
 export { connectState, type StateClient, type StateConnectOptions } from './state.ts'
+export type { TaskFileEntry, TaskFiles, TaskReference } from './task-files.ts'
 export type { Command, TaskOptions, Uri } from './task-info.ts'

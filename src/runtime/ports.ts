@@ -259,6 +259,12 @@ export interface Disk {
    * link leads it out of `directory`. Absent if the disk has no other users.
    */
   openBelow?(directory: string, path: string): Promise<FileHandle>
+  /** The same for a directory, or for `directory` itself. `work` gets a path that stays with it. */
+  inDirectoryBelow?<T>(
+    directory: string,
+    path: string,
+    work: (held: string) => Promise<T>,
+  ): Promise<T>
   /**
    * Drops all but the end of a process' output, also while it runs, and marks the file as cut
    * (output-rotation.ts). Follows no link out of `directory`. Absent if the disk has no other users.

@@ -307,6 +307,8 @@ export const frameworkCallRows: Readonly<Record<string, (framework: string) => o
   ACKNOWLEDGE_OPERATION_STATUS: () => ({ agent_id: absent, operation_id: absent, uuid }),
   RECONCILE: () => ({}),
   RECONCILE_OPERATIONS: () => ({}),
+  READ_TASK_FILE: () => ({ task_id: absent, path: 'stdout' }),
+  LIST_TASK_FILES: () => ({ task_id: absent, path: '.' }),
 }
 
 /**

@@ -22,6 +22,8 @@ const entriesMax = 10_000
 interface Located {
   readonly path: string
   readonly within: string
+  /** A directory around it that no task can replace. Default: `within` is one. */
+  readonly root?: string
 }
 
 /** Undefined if the path is not in a sandbox. */
@@ -67,7 +69,8 @@ async function resolve(disk: Disk, locate: Locate, path: string): Promise<Result
     const to = posix.resolve(resolved, target)
     if (!isWithin(to, runs)) {
       const message = `${name} is withheld: it is a link to a secret, or to something else outside the sandbox.`
-      return err({ ...notFound.error, message })
+      const details = { ...notFound.error.details, withheld: true }
+      return err({ ...notFound.error, message, details })
     }
     waiting = [...to.slice(runs.length).split('/').filter(Boolean), ...rest]
     resolved = runs
@@ -93,18 +96,34 @@ export async function listFiles(
   locate: Locate,
   path: string,
 ): Promise<Result<FileInfo[], Failure>> {
+  return inDirectory(disk, locate, path, async (directory) => {
+    const names = (await disk.list(directory)).slice(0, entriesMax)
+    const owners = new Owners(host)
+    const infos = await Promise.all(
+      names.map((name) => describe(disk, owners, `${directory}/${name}`, posix.join(path, name))),
+    )
+    return infos.flatMap((info) => info ?? [])
+  })
+}
+
+/** `work` gets a path that stays with the directory, even if a task puts a link in its place. */
+export async function inDirectory<T>(
+  disk: Disk,
+  locate: Locate,
+  path: string,
+  work: (directory: string) => Promise<T>,
+): Promise<Result<T, Failure>> {
   return attempt(path, async () => {
     const resolved = await resolve(disk, locate, path)
     if (!resolved.ok) return resolved
-    const names = (await disk.list(resolved.value)).slice(0, entriesMax)
-    const owners = new Owners(host)
-    const infos = await Promise.all(
-      names.map((name) =>
-        describe(disk, owners, `${resolved.value}/${name}`, posix.join(path, name)),
-      ),
-    )
-    return ok(infos.flatMap((info) => info ?? []))
+    const held = disk.inDirectoryBelow?.(rootOf(locate, path), resolved.value, work)
+    return ok(await (held ?? work(resolved.value)))
   })
+}
+
+function rootOf(locate: Locate, path: string): string {
+  const { within = '', root = within } = locate(path) ?? {}
+  return root
 }
 
 async function describe(
@@ -154,8 +173,7 @@ export async function readFile(
     const stat = await disk.stat(resolved.value)
     if (stat?.kind !== 'file') return fail('NOT_FOUND', { kind: 'file', id: path })
     const offset = begins?.(resolved.value, stat) ?? asked
-    const { within = '' } = locate(path) ?? {}
-    const file = await (disk.openBelow?.(within, resolved.value) ??
+    const file = await (disk.openBelow?.(rootOf(locate, path), resolved.value) ??
       disk.open(resolved.value, 'read'))
     try {
       const size = await file.size()

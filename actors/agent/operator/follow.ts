@@ -20,12 +20,12 @@ import { offsetSince } from './output-times.ts'
 import { readOutput } from './rotated-output.ts'
 
 /** Maximum number of calls that wait at the ends of their files. */
-const waitingMax = 1000
+export const waitingMax = 1000
 /** Pause before an unchanged file is checked again, ms; doubles up to the second number. */
 const pauseMsMin = 20
 const pauseMsMax = 200
 /** The size of an answer without its data. */
-const frameBytes = 1024
+const frameBytes = 2048
 
 type Request = Payload<typeof FollowFile>['follow_file']
 /** The bytes of an answer, or an error. */
@@ -61,45 +61,71 @@ export function followFile(
     respond(err(noRoom(waitingMax, share)))
     return
   }
-  const done = (answer: Answer) => {
-    free()
-    respond(answer)
-  }
   const locate = locateIn(state)
-  const room = cx.maxPayload - frameBytes
-  // In JSON, bytes are Base64 text, a third longer.
-  const bytesMax = Math.min(followFileBytesMax, format === 'json' ? Math.floor(room * 0.75) : room)
-  const deadlineMs = cx.monotonic() + wait_ms
+  const bytesMax = partBytesMax(format, cx)
   const begins: StartOffset | undefined =
     since === undefined
       ? undefined
       : (realPath, file) => offsetSince(state.outputTimes, realPath, file, since * 1000)
-  const read = request.across_rotations ? readOutput : readFile
+  const readPart = request.across_rotations ? readOutput : readFile
+  const file: Followed = {
+    path: request.path,
+    length: request.length,
+    wait_ms,
+    read: () => readPart(cx.ports.disk, locate, request, { bytesMax, begins }),
+    hasEnded: () => hasEnded(state, request),
+  }
+  follow(followers, file, cx, (part, ended) => {
+    free()
+    respond(part.ok ? answerOf(part.value, ended, format) : part)
+  })
+}
+
+/** The most bytes of a file that fit into an answer. */
+export function partBytesMax(format: Format, { maxPayload }: Context): number {
+  const room = maxPayload - frameBytes
+  // In JSON, bytes are Base64 text, a third longer.
+  return Math.min(followFileBytesMax, format === 'json' ? Math.floor(room * 0.75) : room)
+}
+
+interface Followed {
+  readonly path: string
+  readonly length: number | undefined
+  readonly wait_ms: number
+  read(): Promise<Result<FilePart, Failure>>
+  /** Whether nobody writes to the file any more. */
+  hasEnded(): boolean
+}
+
+/** Reads until there are bytes, the writer has ended, or the time is up. */
+export function follow(
+  followers: Followers,
+  file: Followed,
+  cx: Context,
+  done: (part: Result<FilePart, Failure>, ended: boolean) => void,
+): void {
+  const deadlineMs = cx.monotonic() + file.wait_ms
   const timer = `follow ${cx.newId()}`
 
   // Checks first whether the task has ended, so that its last output is included.
   const poll = (ended: boolean, pauseMs: number) =>
-    cx.job(
-      () => read(cx.ports.disk, locate, request, { bytesMax, begins }),
-      (outcome) => {
-        if (!outcome.ok) return done(fail('INTERNAL', { reason: outcome.error.message }))
-        const part = outcome.value
-        const isOver = cx.monotonic() >= deadlineMs
-        if (part.ok && part.value.data.length > 0) return done(answerOf(part.value, false, format))
-        // The output was rotated while it was read.
-        if (part.ok && part.value.offset < part.value.size && request.length !== 0)
-          return done(answerOf(part.value, false, format))
-        if (!ended && hasEnded(state, request)) return poll(true, pauseMs)
-        if (ended || isOver) return done(part.ok ? answerOf(part.value, ended, format) : part)
-        const again = (delayMs: number, nextMs: number) =>
-          cx.after(timer, delayMs, () => {
-            followers.waiting.delete(timer)
-            poll(false, nextMs)
-          })
-        again(pauseMs, backoff(pauseMs, pauseMsMax))
-        followers.waiting.set(timer, { path: request.path, poll: () => again(0, pauseMsMin) })
-      },
-    )
+    cx.job(file.read, (outcome) => {
+      if (!outcome.ok) return done(fail('INTERNAL', { reason: outcome.error.message }), ended)
+      const part = outcome.value
+      if (part.ok && part.value.data.length > 0) return done(part, false)
+      // The output was rotated while it was read.
+      if (part.ok && part.value.offset < part.value.size && file.length !== 0)
+        return done(part, false)
+      if (!ended && file.hasEnded()) return poll(true, pauseMs)
+      if (ended || cx.monotonic() >= deadlineMs) return done(part, ended)
+      const again = (delayMs: number, nextMs: number) =>
+        cx.after(timer, delayMs, () => {
+          followers.waiting.delete(timer)
+          poll(false, nextMs)
+        })
+      again(pauseMs, backoff(pauseMs, pauseMsMax))
+      followers.waiting.set(timer, { path: file.path, poll: () => again(0, pauseMsMin) })
+    })
   poll(false, pauseMsMin)
 }
 

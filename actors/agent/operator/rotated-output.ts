@@ -36,14 +36,17 @@ interface Reading {
 /** A task may rotate its output faster than the agent reads it. */
 const attemptsMax = 5
 
+export function isOutput(path: string): boolean {
+  return ['stdout', 'stderr'].includes(posix.basename(path))
+}
+
 export async function readOutput(
   disk: Disk,
   locate: Locate,
   request: PartRequest,
   reading: Reading,
 ): Promise<Result<OutputPart, Failure>> {
-  if (!['stdout', 'stderr'].includes(posix.basename(request.path)))
-    return readFile(disk, locate, request, reading)
+  if (!isOutput(request.path)) return readFile(disk, locate, request, reading)
   let rotation = notRotated
   for (let attempt = 1; ; attempt++) {
     const part = await readAt(rotation, disk, locate, request, reading)

@@ -12,6 +12,11 @@ import type { Framework, MasterState } from '../books/state.ts'
 import { denied } from './index.ts'
 import type { Sender } from './principals.ts'
 
+/** The broker confines the login of a task, or of a framework, to the id that it was issued for. */
+export function isIssuedFor(id: string, { caller }: Sender): boolean {
+  return taskOfPrincipal(caller) !== undefined || caller === id
+}
+
 /** Why a login may not start a framework with this id. */
 export function refusalOfNewId(
   { access, registry }: MasterState,
@@ -21,8 +26,7 @@ export function refusalOfNewId(
 ): Failure | undefined {
   const login = caller ?? speaker
   if (!access.authenticate || login === undefined) return undefined
-  // The broker confines the login of a task, or of a framework, to the id that it was issued for.
-  const isIssued = taskOfPrincipal(caller) !== undefined || caller === id
+  const isIssued = isIssuedFor(id, { caller, speaker })
   const isForeign = registry.schedulers.has(id) || (isIdOfTaskLogin(id) && !isIssued)
   return isForeign ? denied(login, 'use the reserved framework id', id, cx) : undefined
 }

@@ -112,6 +112,24 @@ async function openBelow(directory: string, path: string): Promise<FileHandle> {
   }
 }
 
+async function inDirectoryBelow<T>(
+  directory: string,
+  path: string,
+  work: (held: string) => Promise<T>,
+): Promise<T> {
+  await using handle = await attempt(path, () =>
+    fs.open(path, constants.O_RDONLY | constants.O_DIRECTORY),
+  )
+  const held = await attempt(path, async () => {
+    const link = `/proc/self/fd/${handle.fd}`
+    const opened = await fs.readlink(link).catch(() => undefined)
+    const real = opened ?? (await fs.realpath(path))
+    if (`${real}/`.startsWith(`${await fs.realpath(directory)}/`)) return opened ? link : real
+    throw new DiskError('NOT_FOUND', path, `${path} is not a directory in ${directory}`)
+  })
+  return await work(held)
+}
+
 /** The files of this machine. */
 export const systemDisk: Disk = {
   open: (path, mode) =>
@@ -141,6 +159,7 @@ export const systemDisk: Disk = {
   giveTo: (path, { uid, gid }) => attempt(path, () => fs.chown(path, uid, gid)),
   setMode: (path, mode) => attempt(path, () => fs.chmod(path, mode)),
   openBelow: (directory, path) => attempt(path, () => openBelow(directory, path)),
+  inDirectoryBelow,
   cutOutput: (directory, path, keptBytes) =>
     attempt(path, () => cutOutput(directory, path, keptBytes)),
   stat: (path) =>

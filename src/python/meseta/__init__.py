@@ -1,6 +1,7 @@
 """Write frameworks for Meseta. The manual's page docs/develop/python.md explains how."""
 
 from ._driver import Driver, Scheduler
+from ._files import TaskFileEntry, TaskFiles
 from ._messages import Document, MesetaError
 from ._needs import Need, Port, Volume
 from ._offers import Offer
@@ -15,5 +16,7 @@ __all__ = [
     "Port",
     "Scheduler",
     "Status",
+    "TaskFileEntry",
+    "TaskFiles",
     "Volume",
 ]

@@ -68,6 +68,8 @@ const goodCalls: readonly object[] = [
     update_framework: { framework_info: { ...framework_info, id: framework_id } },
   },
   { type: 'DISCONNECT', framework_id, stream_id: '1-1' },
+  { type: 'READ_TASK_FILE', framework_id, read_task_file: { task_id: id('t'), path: 'stdout' } },
+  { type: 'LIST_TASK_FILES', framework_id, list_task_files: { task_id: id('t'), path: '' } },
 ]
 
 test('every call of the scheduler API is accepted, in both formats', () => {
