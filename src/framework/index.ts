@@ -3,6 +3,15 @@ export type { DroppedCall } from '../../protocol/dropped-calls.ts'
 export { type ActorsClient, type ActorsConnectOptions, connectActors } from './asking.ts'
 export { type Connected, connectScheduler, type SchedulerConnectOptions } from './connect.ts'
 export { CallError, Driver } from './driver.ts'
+export { Executor, type ExecutorOptions } from './executor/definition.ts'
+export {
+  type ExecutorTask,
+  type SendMessage,
+  type ServeOptions,
+  serveTasks,
+} from './executor/serve.ts'
+export type { ExecutorTaskOptions } from './executor/task.ts'
+export { resultOf } from './executor/values.ts'
 export {
   connectLog,
   type LogClient,

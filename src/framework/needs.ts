@@ -4,6 +4,7 @@ import type { Request as Document } from '../../protocol/v1/framework.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { toMillis } from '../resources/scalar.ts'
 import { type AgentChoice, checkAgentChoice, constraintsOf } from './agent-choice.ts'
+import { Executor } from './executor/definition.ts'
 
 /** The request of a task. `mem` and `disk` are in MB. */
 export interface Request {
@@ -18,6 +19,8 @@ export interface Request {
   readonly volumes?: readonly VolumeRequest[]
   /** Ports in the task's own network (`container.network_infos`). */
   readonly publish?: readonly PortRequest[]
+  /** Runs the task. Its own resources count once on each agent. */
+  readonly executor?: Executor
 }
 
 /** A port of the host that is mapped to one of the task. */
@@ -90,6 +93,32 @@ export function checkNeed(need: Need, roles?: readonly string[]): void {
   if (role !== undefined && roles?.includes(role) === false)
     throw new TypeError(`the role of a need must be one of ${roles.join(', ')}, not ${role}`)
   checkAgentChoice(need)
+  const { executor } = need
+  if (executor !== undefined && !(executor instanceof Executor))
+    throw new TypeError(`the executor of a need must be an Executor, not ${inspect(executor)}`)
+  if (executor !== undefined && need.revocable)
+    throw new TypeError('a need with an executor cannot be revocable')
+}
+
+/** The need of the first task on an agent, which also starts its executor. */
+export function withExecutor({ executor, ...need }: Need): Need {
+  if (executor === undefined) return need
+  const sum = (name: keyof Executor['amounts']) =>
+    (toMillis(need[name] ?? 0) + toMillis(executor.amounts[name])) / 1000
+  return { ...need, cpus: sum('cpus'), mem: sum('mem'), disk: sum('disk'), gpus: sum('gpus') }
+}
+
+/** The requests for needs, each with its need. Offers must also have room to start an executor. */
+export function requestsFor(needs: readonly Need[]): { need: Need; document: Document }[] {
+  return needs.flatMap((need) => {
+    const { executor, count, together } = need
+    const own = { need, document: documentOf(need) }
+    if (executor === undefined) return [own]
+    // Each member of a gang may be the first on its agent.
+    if (together) return [{ need, document: documentOf(withExecutor(need)) }]
+    const first = { ...withExecutor(need), ...(count !== undefined && { count: 1 }) }
+    return [own, { need, document: documentOf(first) }]
+  })
 }
 
 /** What a need asks for, in a form that is cheap to compare. */
@@ -103,7 +132,16 @@ export function demandOf(need: Need): Demand {
   const { revocable = false, on = {}, notOn = {}, agentId, together, role } = need
   const { roomPerAgent, roomPriority, neverPreempts, roomSelfOrdered, roomForService } = need
   const room = [roomPerAgent, roomPriority, neverPreempts, roomSelfOrdered, roomForService]
-  const amounts = [cpus, mem, disk, gpus, ports + publish.length, revocable, room]
+  const amounts = [
+    cpus,
+    mem,
+    disk,
+    gpus,
+    ports + publish.length,
+    revocable,
+    room,
+    need.executor?.id,
+  ]
   const ids = volumes.map(({ id }) => id)
   return {
     kind: JSON.stringify([amounts, hostPortsOf(need), ids, on, notOn, agentId, together, role]),
@@ -121,6 +159,10 @@ export function sameDemands(these: readonly Demand[], those: readonly Demand[]):
     these.length === those.length &&
     these.every(({ kind, count }, at) => count === those[at]!.count && kind === those[at]!.kind)
   )
+}
+
+export function documentsOf(needs: readonly Need[]): Document[] {
+  return requestsFor(needs).map(({ document }) => document)
 }
 
 export function documentOf(need: Need): Document {

@@ -1,5 +1,6 @@
 /** Places tasks on offers. Calculates in thousandths, so that sums of fractions are exact. */
 
+import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { PortMapping } from '../../protocol/v1/container.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
@@ -8,7 +9,9 @@ import { defined } from '../base/defined.ts'
 import { attributesToV0, inRanges, toMillis } from '../resources/index.ts'
 import { serviceReservation } from '../resources/service-storage.ts'
 import { mismatches } from './agent-choice.ts'
-import { checkNeed, type Need, type Request } from './needs.ts'
+import { Executor } from './executor/definition.ts'
+import { type ExecutorTaskOptions, executorTaskOf } from './executor/task.ts'
+import { checkNeed, type Need, type Request, withExecutor } from './needs.ts'
 import { type Command, type TaskOptions, taskOf } from './task-info.ts'
 
 export type { PortRequest, Request, VolumeRequest } from './needs.ts'
@@ -43,6 +46,8 @@ export class Room {
   readonly #ports: Resource[] = []
   readonly #takenPorts = new Set<number>()
   readonly #volumes = new Map<string, Resource>()
+  /** What the next tasks say of the executors that run on the agent, or start with these tasks. */
+  #executors: Map<string, Iterator<ExecutorInfo, never>> | undefined
   /** The role of the offer, which its resources must name. */
   readonly #role: string | undefined
   readonly #offer: Offer
@@ -97,6 +102,7 @@ export class Room {
     }
     for (const port of this.#takenPorts) copy.#takenPorts.add(port)
     for (const id of copy.#volumes.keys()) if (!this.#volumes.has(id)) copy.#volumes.delete(id)
+    copy.#executors = this.#executors && new Map(this.#executors)
     return copy
   }
 
@@ -107,7 +113,8 @@ export class Room {
   }
 
   /** Names of missing or insufficient resources, and of attributes that do not match. Empty: it fits. */
-  lacks(request: Need): string[] {
+  lacks(need: Need): string[] {
+    const request = need.executor && !this.#runs(need.executor) ? withExecutor(need) : need
     // Called for every offer and task, where most of the time is spent.
     const missing = mismatches(this.#offer, request)
     for (const name of NAMES)
@@ -161,15 +168,49 @@ export class Room {
    * @example
    * room.task({ cpus: 1, mem: 512 }, ['./train'], { uris: ['https://example.org/train.tgz'] })
    */
-  task(need: Need, command: Command, options: TaskOptions = {}): TaskInfo {
-    if (!this.fits(need))
+  task(need: Need, command: Command, options?: TaskOptions): TaskInfo
+  /**
+   * The same for a task that an executor runs. Name the executor in the need, so that `fits` and
+   * `driver.want` count it too.
+   * @example
+   * room.task({ cpus: 1, mem: 64, executor }, { input: 'a text' })
+   */
+  task(need: Need, options?: ExecutorTaskOptions): TaskInfo
+  task(given: Need, what: Command | ExecutorTaskOptions = {}, options: TaskOptions = {}): TaskInfo {
+    const isCommand = typeof what !== 'object' || what === null || Array.isArray(what)
+    const { executor = given.executor } = isCommand ? options : (what as ExecutorTaskOptions)
+    if (isCommand === (executor !== undefined))
+      throw new TypeError('a task needs either a command or an executor')
+    const need = executor instanceof Executor ? { ...given, executor } : given
+    if (!this.fits(need)) {
+      const advice = need.executor === given.executor ? '' : '. Name the executor in the need'
       throw new RangeError(
-        `the need does not fit into the offer of ${this.#offer.hostname}, which lacks ${this.lacks(need).join(', ')}`,
+        `the need does not fit into the offer of ${this.#offer.hostname}, which lacks ${this.lacks(need).join(', ')}${advice}`,
       )
+    }
     const ports = this.#chosen(need).slice(need.publish?.length) as number[]
     const place = { agentId: this.#offer.agent_id.value, ports, mappings: this.mappings(need) }
-    const task = taskOf(place, command, options)
-    return { resources: this.take(need), ...task }
+    if (executor === undefined) {
+      const task = taskOf(place, what as Command, options)
+      return { resources: this.take(need), ...task }
+    }
+    const task = executorTaskOf(place, what as ExecutorTaskOptions)
+    const info = executor instanceof Executor ? this.executor(executor) : executor
+    return { resources: this.take(need), ...task, executor: info }
+  }
+
+  /** The field `executor` of a task. Takes the executor's resources, unless it runs on the agent. */
+  executor(executor: Executor): ExecutorInfo {
+    this.#executors ??= new Map()
+    const infos = this.#executors.getOrInsertComputed(executor.id, () =>
+      executor.infos(this.#runs(executor) ? undefined : this.take(executor.amounts)),
+    )
+    return infos.next().value
+  }
+
+  #runs({ id }: Executor): boolean {
+    const { executor_ids = [] } = this.#offer
+    return this.#executors?.has(id) || executor_ids.some(({ value }) => value === id)
   }
 
   /** Takes a request out of the room, as far as it fits: ask `lacks` first. Returns the task's resources. */

@@ -2,8 +2,10 @@
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import Any
 
+from ._executor import Executor
 from ._messages import Document
 from ._patterns import Pattern, regex_of
 
@@ -64,6 +66,8 @@ class Need:
     agent_id: str | None = None
     role: str | None = None
     """By default, each role of the framework."""
+    executor: Executor | None = None
+    """Runs the task. Its own resources count once on each agent."""
     _conditions: tuple[Condition, ...] = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
@@ -81,6 +85,10 @@ class Need:
             raise ValueError("a need must ask for at least 0.001 of a resource")
         if not isinstance(self.agent_id, str | None):
             raise ValueError(f"the agent_id of a need must be a text, not {self.agent_id!r}")
+        if not isinstance(self.executor, Executor | None):
+            raise ValueError(f"the executor of a need must be an Executor, not {self.executor!r}")
+        if self.executor and self.revocable:
+            raise ValueError("a need with an executor cannot be revocable")
         object.__setattr__(self, "ports", int(self.ports))
         object.__setattr__(self, "_conditions", _conditions_of(self))
 
@@ -104,6 +112,22 @@ def _conditions_of(need: Need) -> tuple[Condition, ...]:
 def millis(amount: float) -> int:
     """Amounts are compared and added in thousandths, so that sums are exact."""
     return math.floor(amount * 1000 + 0.5)
+
+
+def with_executor(need: Need) -> Need:
+    """The need of the first task on an agent, which also starts its executor."""
+    amounts = need.executor.amounts if need.executor else {}
+    sums: dict[str, Any] = {
+        name: (millis(getattr(need, name)) + millis(value)) / 1000
+        for name, value in amounts.items()
+    }
+    return replace(need, **sums, executor=None)
+
+
+def requests_for(need: Need, count: int | None) -> list[Document]:
+    """Offers must also have room to start an executor."""
+    first = [request_for(with_executor(need), count and 1)] if need.executor else []
+    return [request_for(need, count), *first]
 
 
 def request_for(need: Need, count: int | None) -> Document:

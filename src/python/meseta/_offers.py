@@ -4,15 +4,17 @@ import itertools
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
+from ._executor import Executor, check_executor_task
 from ._messages import Document
-from ._needs import SCALARS, Volume, millis
+from ._needs import SCALARS, Volume, millis, with_executor
 from ._needs import Need as Need
 from ._needs import request_for as request_for
 from ._patterns import matches, value_of
 from ._task_info import Command, Uri, check_fields, command_of, new_task_id, with_ports
+from ._values import encode_input
 
 RANGE_OFFERS_MAX = 1000
 DECLINE_PARTS_MAX = 5000
@@ -70,6 +72,8 @@ class Offer:
         """The names of missing or insufficient resources, and of attributes that do not match."""
         if not isinstance(need, Need):
             raise TypeError(f"expected a Need, not {need!r}")
+        if need.executor and not self._runs(need.executor):
+            need = with_executor(need)
         rest, missing = self._rest, self._mismatches(need)
         for name in SCALARS:
             if (value := getattr(need, name)) and millis(value) > _total(rest.pieces(need, name)):
@@ -84,16 +88,20 @@ class Offer:
     def take(self, need: Need) -> list[Document]:
         """Returns the resources for one task. Raises ValueError unless it fits."""
         if missing := self.lacks(need):
-            where = f"the offer of {self.hostname}, which lacks {', '.join(missing)}"
-            raise ValueError(f"the need does not fit into {where}")
+            raise ValueError(self._misfit(missing))
+        return self._take(need)
+
+    def _take(self, need: Need) -> list[Document]:
         taken, role = self._rest.take(need), self._role
         return [each | {"allocation_info": {"role": role}} for each in taken] if role else taken
 
     def task(
         self,
         need: Need,
-        command: Command,
+        command: Command | None = None,
         *,
+        executor: Executor | Document | None = None,
+        input: Any = None,
         name: str = "task",
         task_id: str | None = None,
         env: Mapping[str, str] | None = None,
@@ -105,9 +113,29 @@ class Offer:
 
         A text runs in a shell, and a list without one. The ports are in PORT0, PORT1 and so on.
         The agent first fetches `uris` into the sandbox, and unpacks archives.
+
+        In place of a command, an executor may run the task, and its function gets the `input`.
+        Name the executor in the need, so that `fits` and `want` count it too.
         """
         check_fields(fields)
-        resources = self.take(need)
+        executor = executor or need.executor
+        if (command is None) == (executor is None):
+            raise TypeError("a task needs either a command or an executor")
+        if executor is None and input is not None:
+            raise TypeError("only a task with an executor has an input")
+        if executor is not None:
+            check_executor_task(env=env, uris=uris, user=user)
+            fields |= encode_input(input, fields.get("labels"))
+            fields["executor"] = executor
+        if isinstance(executor, Executor):
+            whole = need if need.executor == executor else replace(need, executor=executor)
+            if missing := self.lacks(whole):
+                advice = "" if whole is need else ". Name the executor in the need"
+                raise ValueError(f"{self._misfit(missing)}{advice}")
+            fields["executor"] = self._executor_info(executor)
+            resources = self._take(need)
+        else:
+            resources = self.take(need)
         ports = [each["ranges"]["range"][0]["begin"] for each in resources if "ranges" in each]
         if need.publish and "container" in fields:
             mappings = [
@@ -117,14 +145,35 @@ class Offer:
             ]
             fields["container"] = with_ports(fields["container"], mappings)
         variables = {f"PORT{at}": str(port) for at, port in enumerate(ports[len(need.publish) :])}
+        if command is not None:
+            env = {**variables, **(env or {})}
+            fields["command"] = command_of(command, env=env, uris=uris, user=user)
         return {
             "name": name,
             "task_id": {"value": new_task_id(name) if task_id is None else task_id},
             "agent_id": {"value": self.agent_id},
             "resources": resources,
-            "command": command_of(command, env={**variables, **(env or {})}, uris=uris, user=user),
             **fields,
         }
+
+    def _misfit(self, missing: list[str]) -> str:
+        where = f"the offer of {self.hostname}, which lacks {', '.join(missing)}"
+        return f"the need does not fit into {where}"
+
+    def _executor_info(self, executor: Executor) -> Document:
+        """Takes the executor's resources, unless it runs on the agent."""
+        infos = self._rest.executors
+        if executor.id not in infos:
+            own = None if self._runs(executor) else self._take_amounts(executor.amounts)
+            infos[executor.id] = executor._infos(own)
+        return next(infos[executor.id])
+
+    def _take_amounts(self, amounts: Mapping[str, Any]) -> list[Document]:
+        return self._take(Need(**amounts)) if any(map(millis, amounts.values())) else []
+
+    def _runs(self, executor: Executor) -> bool:
+        running = self._agent.get("executor_ids", ())
+        return executor.id in self._rest.executors or {"value": executor.id} in running
 
     def _mismatches(self, need: Need) -> list[str]:
         """The master compares only attributes that are texts, so each offer is judged again."""
@@ -168,6 +217,8 @@ class _Stock:
         self.volumes: dict[str, Document] = {}
         self._lent: defaultdict[str, list[_Piece]] = defaultdict(list)
         self._taken_ports: set[int] = set()
+        self.executors: dict[str, Iterator[Document]] = {}
+        """What the next tasks say of each executor that they have named."""
         # The reservations of services come last, because the rules may forbid them.
         for resource in sorted(resources, key=_is_of_service):
             piece = _Piece(resource, millis(resource.get("scalar", {}).get("value", 0)))

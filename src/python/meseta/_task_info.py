@@ -24,7 +24,6 @@ TASK_FIELDS = frozenset(
         "container",
         "data",
         "discovery",
-        "executor",
         "health_check",
         "kill_policy",
         "labels",
