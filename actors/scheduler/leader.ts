@@ -46,6 +46,7 @@ import { callbacks, onStatusUpdate } from './events.ts'
 import { JobWorkload } from './jobs/workload.ts'
 import type { LoginMode } from './logins/list.ts'
 import type { Defaults } from './migration/former-default.ts'
+import { learnFormerTeams } from './migration/open-services.ts'
 import { migrateJob, migrateService } from './migration/records.ts'
 import { onSubscribed } from './placement/place.ts'
 import { Adoption } from './restore/adoption.ts'
@@ -159,9 +160,11 @@ function load(leader: Leader, cx: Context): void {
     )
     whenAlone({ hasWork, isNew: loaded.length === 0 }, cx, () => {
       if (!isCurrent()) return
-      withFrameworkId(leader, loaded, cx, (all, framework) => {
-        if (isCurrent()) subscribe(leader, all, framework, cx)
-      })
+      withFrameworkId(leader, loaded, cx, (all, framework) =>
+        learnFormerTeams(cx, all, leader.role, (isOutsideTeams) => {
+          if (isCurrent()) subscribe(leader, workIn(all, leader, isOutsideTeams), framework, cx)
+        }),
+      )
     })
   })
 }
@@ -191,9 +194,13 @@ function withFrameworkId(
 }
 
 /** The records that the scheduler needs before its actor starts. */
-function workIn(loaded: readonly StoredRecord[], defaults: Defaults) {
+function workIn(
+  loaded: readonly StoredRecord[],
+  defaults: Defaults,
+  isOutsideTeams: (name: string) => boolean,
+) {
   const services = storedUnder<Service>(loaded, servicePrefix).map(([, service]) =>
-    migrateService(service, defaults),
+    migrateService(service, { ...defaults, isOutsideTeams: isOutsideTeams(service.name) }),
   )
   const jobs = loaded
     .filter(({ name }) => name.startsWith(jobPrefix))
@@ -233,13 +240,8 @@ function frameworkOf(args: LeaderArgs, id: string, { services, data }: Work) {
 }
 
 /** Without any work so far, it subscribes when the first comes. So clusters that do not use it never list it. */
-function subscribe(
-  args: Leader,
-  loaded: readonly StoredRecord[],
-  record: FrameworkRecord,
-  cx: Context,
-): void {
-  const work = workIn(loaded, args)
+function subscribe(args: Leader, work: Work, record: FrameworkRecord, cx: Context): void {
+  const { loaded } = work
   const framework = frameworkOf(args, record.id, work)
   let state: SchedulerState
   const options = {
