@@ -451,4 +451,21 @@ test('offered and used resources never exceed the total (invariant 2)', async ()
   await m.stop()
 })
 
+test('a task that has ended while its framework was away is among the answers', async () => {
+  const m = await masterWorld()
+  const agent = await m.agent('a1')
+  const framework = await m.framework()
+  const offer = await framework.offer()
+  await framework.accept(offer, [launch(task('brief', offer))])
+  await framework.call('DISCONNECT', { stream_id: framework.streamId })
+  await agent.update(framework, 'brief', 'TASK_STARTING', { latest: 'TASK_FINISHED' })
+  await framework.subscribe()
+  await framework.call('RECONCILE', { reconcile: {} })
+  assert.equal(
+    framework.updates.map(({ state }) => state),
+    ['TASK_STARTING'],
+  )
+  await m.stop()
+})
+
 test.run()

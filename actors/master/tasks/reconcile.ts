@@ -117,9 +117,11 @@ export function reconcileTask(
 
 /** No answer if the framework does not know yet that the task ended: the agent will report it. */
 function knownStatus(state: MasterState, task: Task, cx: Context): TaskStatus | undefined {
-  const told = lastReportedState(task)
-  if (told === undefined) return undefined
   const last = task.statuses?.at(-1)
+  // A task may have ended while its framework was away. The agent then repeats an earlier status first.
+  const pending = last === undefined || isTerminal(last.state) ? undefined : last.state
+  const told = lastReportedState(task) ?? pending
+  if (told === undefined) return undefined
   // The final status may have been lost, so its details are repeated.
   const why = isTerminal(told) && last?.state === told ? last : undefined
   return {
