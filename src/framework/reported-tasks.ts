@@ -57,7 +57,6 @@ export class ReportedTasks {
   readonly #live = new Map<string, Live>()
   /** The master's copies of final statuses that have yet to arrive. */
   readonly #copies = new Map<string, TaskStatus>()
-  /** Tasks that count as lost, but may return with their agents. */
   readonly #givenUp = new Set<string>()
   // With `max`, the cache would allocate all of its room at once.
   readonly #ends = new LRUCache<string, End>({ maxSize: ENDS_MAX, sizeCalculation: () => 1 })
@@ -70,6 +69,11 @@ export class ReportedTasks {
   /** Whether a final status is on its way from an agent. */
   get awaitsEnd(): boolean {
     return this.#copies.size > 0
+  }
+
+  /** Whether the task counts as lost, but may return with its agent. */
+  isGivenUp(taskId: string): boolean {
+    return this.#givenUp.has(taskId)
   }
 
   /** Whether a task with this id may still run. */

@@ -3,6 +3,7 @@
  * callback, and acknowledges them once they were processed.
  */
 import { isTerminal, type OperationStatus, type TaskStatus } from '../../protocol/v1/status.ts'
+import { defined } from '../base/defined.ts'
 import type { Context } from '../runtime/index.ts'
 import type { TaskUpdate } from './callbacks.ts'
 import type { SchedulerState } from './scheduler-state.ts'
@@ -40,7 +41,10 @@ function takeNews(state: SchedulerState, status: TaskStatus, cx: Context): void 
   if (verdict.type === 'await') tasks.awaitEnd(status, cx.monotonic())
   else record(state, status, cx)
   if (status.state === 'TASK_UNKNOWN' && !reported.isTaken(taskId)) tasks.forget(taskId)
-  if (verdict.type === 'kill' && !tasks.isKilled(taskId)) driver.kill(taskId)
+  // The master keeps the kill for the agent's return, which a later instance could not know to do.
+  const isUnwanted = verdict.type === 'kill' || reported.isGivenUp(taskId)
+  if (isUnwanted && !tasks.isKilled(taskId))
+    driver.kill(taskId, defined({ agentId: status.agent_id?.value }))
   // Only the master's answer makes a task lost, because the news of its return may have been lost.
   const leftMs = reported.deadlineOf(taskId) - cx.monotonic()
   if (leftMs < DEADLINE_MS_MAX)

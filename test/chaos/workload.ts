@@ -90,6 +90,8 @@ export class Workload {
         update: (status) => this.#update(status),
       },
     })
+    // It checks what the cluster reports, so the SDK must not hide anything.
+    this.#connected.driver.useRawStatuses()
     const { perSecond } = this.#options
     let [lastMs, due] = [performance.now(), 0]
     this.#timer = setInterval(() => {

@@ -425,7 +425,7 @@ class Driver:
             await self._offer([])
             return
         news = self._tasks.record(status, self._session.now)
-        if kill := self._tasks.kill_for(status):
+        if kill := self._tasks.kill_for(news or status):
             self._session.send("KILL", kill)
         if news is not None:
             await _finished(self._scheduler.on_update(self, news))

@@ -122,10 +122,13 @@ class KnownTasks:
 
     def kill_for(self, status: Status) -> Document | None:
         """The KILL that a recorded status calls for, if any."""
-        if status.state not in ALIVE:
+        # The master keeps the kill for the agent's return, which a later instance could not do.
+        is_given_up = status.state == "TASK_LOST" and status.task_id in self._given_up
+        if not is_given_up and status.state not in ALIVE:
             return None
         if status.task_id not in self._live:
-            return {"task_id": {"value": status.task_id}}
+            named = ("task_id", "agent_id")
+            return {key: status.document[key] for key in named if key in status.document}
         # If the master itself reports a killed task as alive, the kill may have been lost.
         is_of_master = status.document.get("source") == "SOURCE_MASTER"
         return self.kill_of(status.task_id) if is_of_master else None
