@@ -15,6 +15,7 @@ import { schemaReader } from '../../protocol/schema-reader.ts'
 import { abridged, clipped, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
 import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
+import { isTaskFileCall, type TaskFileCall } from '../../protocol/task-files.ts'
 import { loginTags } from '../../protocol/teams.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { encodeAnswer } from '../../src/runtime/paging/index.ts'
@@ -38,10 +39,13 @@ import { decline } from './offers/making.ts'
 import type { Answer } from './operator/answer.ts'
 import { handleOperatorCall } from './operator/calls.ts'
 import { shutdownExecutor, toExecutor } from './tasks/executors.ts'
+import { passTaskFileCall } from './tasks/files.ts'
 import { kill } from './tasks/kill.ts'
 import { acknowledgeOperation, reconcileOperations } from './tasks/operations.ts'
 import { reconcile } from './tasks/reconcile.ts'
 import { acknowledge } from './tasks/statuses.ts'
+
+type SubscribedCall = Exclude<Call, { type: 'SUBSCRIBE' } | TaskFileCall>
 
 const callCounter = counterNames((type) => `master/calls/${type}`)
 
@@ -150,6 +154,8 @@ function serveFramework(
   const problem = subjectProblem(state, subject, call)
   if (problem !== undefined) return tell(err(failure('INVALID_MESSAGE', { problem })))
   const speaker = caller === undefined ? forPrincipalOf(value) : undefined
+  if (isTaskFileCall(call))
+    return passTaskFileCall(state, call, raw, { caller, speaker }, reply, cx)
   const person = personOf(caller ?? speaker, value)
   const answer = auditedForFramework(state, call, person, tell, cx)
   const isRestricted = raw.caller_tags?.includes(loginTags.restricted) === true
@@ -191,7 +197,7 @@ function serveFramework(
 function serveInOrder(
   state: MasterState,
   framework: Framework,
-  call: Exclude<Call, { type: 'SUBSCRIBE' }>,
+  call: SubscribedCall,
   answer: Answer,
   cx: Context,
   arrivedMs?: number,
@@ -223,10 +229,7 @@ function subjectProblem(
   return `${call.type}.framework_id: does not match the framework in the subject`
 }
 
-function frameworkOf(
-  state: MasterState,
-  call: Exclude<Call, { type: 'SUBSCRIBE' }>,
-): Result<Framework, Failure> {
+function frameworkOf(state: MasterState, call: SubscribedCall): Result<Framework, Failure> {
   const { framework_id, stream_id } = call
   const details = { framework_id: framework_id.value }
   const framework = state.frameworks.get(framework_id.value)
@@ -250,7 +253,7 @@ function frameworkOf(
 function dispatch(
   state: MasterState,
   framework: Framework,
-  call: Exclude<Call, { type: 'SUBSCRIBE' | 'REQUEST' | 'ACCEPT' }>,
+  call: Exclude<SubscribedCall, { type: 'REQUEST' | 'ACCEPT' }>,
   cx: Context,
 ): Failure | undefined {
   switch (call.type) {

@@ -45,6 +45,7 @@ import {
   without,
 } from './refusals.ts'
 import type { ReportedTasks } from './reported-tasks.ts'
+import { TaskFiles } from './task-files.ts'
 
 const REQUEST_TIMEOUT_MS = 5000
 const RENEW_GANG_MS = 5000
@@ -60,6 +61,8 @@ export type RunInTurn = (run: () => void) => void
 
 export class Driver {
   readonly frameworkId: string
+  /** The output and the files of its tasks. */
+  readonly files: TaskFiles
   /**
    * The current subscription, to which calls belong; undefined without one. Set by the scheduler.
    */
@@ -109,6 +112,7 @@ export class Driver {
     this.#cx = cx
     this.frameworkId = frameworkId
     this.#callSubject = callSubject
+    this.files = new TaskFiles({ cx, frameworkId, callSubject, inTurn: (run) => this.inTurn(run) })
     this.#tasks = tasks
     this.#operations = operations
   }
@@ -559,6 +563,7 @@ export class Driver {
     if (this.#ended) return
     this.#ended = true
     this.#error = error
+    this.files.close()
     this.#onEnd?.(error)
   }
 }

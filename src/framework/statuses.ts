@@ -22,6 +22,7 @@ export function takeStatus(state: SchedulerState, given: TaskStatus, cx: Context
     driver.acknowledge(status)
     return
   }
+  driver.files.note(status)
   if (driver.hasRawStatuses) takeRawStatus(state, status, cx)
   else takeNews(state, status, cx)
 }

@@ -13,6 +13,7 @@ from types import MappingProxyType
 
 from . import _launches, _running
 from ._broker import Broker
+from ._files import TaskFiles
 from ._launches import Launch, Refusal
 from ._login import Login
 from ._messages import Document, log
@@ -120,6 +121,8 @@ class Driver:
         self._login = Login(servers, credentials, cluster or env.get("MESETA_CLUSTER") or None)
         self._broker = Broker(self._login, self._login.cluster, framework_id)
         self._session = Session(self._broker, self._subscription)
+        self.files = TaskFiles(self._broker)
+        """The output and the files of its tasks."""
         self._tasks = KnownTasks(lost_after_seconds)
         self._operations = Questions("operation_id")
         self._refused: deque[tuple[Status, bool]] = deque()
@@ -168,6 +171,7 @@ class Driver:
             done, _ = await asyncio.wait(running, return_when=asyncio.FIRST_COMPLETED)
             done.pop().result()
         finally:
+            self.files._close()
             for task in running[1:]:
                 task.cancel()
             self._session.disconnect()
@@ -424,6 +428,7 @@ class Driver:
             self._old_tasks.are_known |= not self._tasks.awaits_end
             await self._offer([])
             return
+        self.files._note(status)
         news = self._tasks.record(status, self._session.now)
         if kill := self._tasks.kill_for(news or status):
             self._session.send("KILL", kill)
