@@ -171,7 +171,7 @@ const executor: Classification<ExecutorInfo> = {
   data: free,
   discovery,
   shutdown_grace_period: duration,
-  ...{ reuse: free },
+  reuse: free,
   labels,
 }
 
