@@ -143,6 +143,7 @@ const instance = {
   gpus: needs<unknown>('offer'),
   ports: { host: needs<unknown>('offer'), to: free, service: free, protocol: free, private: free },
   net: free,
+  private_ports: free,
   all_ports: free,
   // A shared network opens nothing to another team.
   project_networks: { own: free, shared: free, internal: free },

@@ -98,7 +98,7 @@ const ofBoth = (bytes: number): Document[] => [
   },
   { command: undefined, module: 'a.mjs', module_include: ['a'] },
   { gpus: 1000, login: ['actors', 'framework'], class: 'preferred', kill_grace: FOREVER },
-  { ports: many(bytes, (id) => id).slice(0, 30_000) },
+  { ports: many(bytes, (id) => id).slice(0, 30_000), private_ports: false },
   { ports: manyOf(bytes, { host: 31_000, service: 65_535, protocol: 'udp', private: true }) },
   {
     ...image,
