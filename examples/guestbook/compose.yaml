@@ -56,7 +56,6 @@ services:
   cache:
     image: redis:7
     restart: unless-stopped
-    # Every task of the cluster can connect, so even a cache needs a password.
     command:
       - sh
       - -c

@@ -6,8 +6,10 @@ import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('open databases')
 
-async function warningOf(service: string): Promise<string> {
-  const { warnings, errors } = await convert(`services: { db: { ${service} } }`)
+const open = 'x-meseta: { reachable_from: all }'
+
+async function warningOf(service: string, top = open): Promise<string> {
+  const { warnings, errors } = await convert(`${top}\nservices: { db: { ${service} } }`)
   assert.equal(errors, [])
   return warnings.filter((each) => /password/.test(each)).join()
 }
@@ -40,6 +42,15 @@ test('a Compose file that leaves a database open says who can use it, and how to
     ['image: elasticsearch, environment: [xpack.security.enabled=false]', /its security/],
   ])
     assert.match(await warningOf(service), warning, service)
+})
+
+test('a database without a password gets the warning only if its project opens it', async () => {
+  assert.is(await warningOf('image: redis, expose: [6379]', ''), '')
+  assert.is(await warningOf('image: redis, x-meseta: { reachable_from: [lab] }'), '')
+  assert.match(await warningOf(`image: redis, ${open}`, ''), 'every task of the cluster')
+  assert.match(await warningOf('image: redis, network_mode: host', ''), 'every task of the cluster')
+  for (const port of ['6379:6379', '6379'])
+    assert.match(await warningOf(`image: redis, ports: ["${port}"]`, ''), 'its published port')
 })
 
 test('a closed database, and a client in its image, get no warning', async () => {

@@ -136,7 +136,7 @@ function convert(
   const groups = ordered(groupsOf(new Map(members.map((each) => [each, kindFor(each)]))), findings)
   findings.attempt(() => checkNetworks(members, project))
   checkGroups(groups, members, findings)
-  checkDatabases(members, findings)
+  checkDatabases(members, project)
   for (const { kind, main } of groups)
     if (kind === 'service') checkFormerRestart(main, cluster, findings)
   if (cluster !== undefined) checkOwnData(listed, stores, cluster, findings)

@@ -1,10 +1,11 @@
 /**
- * Warns of databases that admit clients without a password. Docker keeps other projects away from them,
- * and here every task can connect. The rules follow the entrypoints of the official images.
+ * Warns of databases that admit clients without a password, and that the file opens beyond its project.
+ * The rules follow the entrypoints of the official images.
  */
 import type { Member } from './members.ts'
+import { reachableFromOf } from './networks.ts'
+import type { Project } from './project.ts'
 import { programOf } from './undeclared-ports.ts'
-import type { Findings } from './value.ts'
 
 /** What the file tells a server. */
 interface Settings {
@@ -119,26 +120,38 @@ const rules: readonly Rule[] = [
   },
 ]
 
-export function checkDatabases(members: readonly Member[], findings: Findings): void {
-  for (const { value, image, env, task, net, joins } of members) {
-    const network = members.find(({ key }) => key === joins)?.net ?? net
+export function checkDatabases(members: readonly Member[], project: Project): void {
+  for (const member of members) {
+    const { value, image, env, task, joins } = member
+    const owner = members.find(({ key }) => key === joins) ?? member
     const command = [task.command ?? [], task.args ?? []]
       .flat(2)
       .map((word) => word || '""')
       .join(' ')
-    if (network === 'none' || !isServer(command)) continue
+    if (owner.net === 'none' || !isServer(command)) continue
     const rule = rules.find(
       ({ programs, trustsLoopback, isOpen }) =>
         programs.test(programOf(image)) &&
-        (network === 'host' || !trustsLoopback) &&
+        (owner.net === 'host' || !trustsLoopback) &&
         isOpen({ image, env, command }),
     )
-    if (rule === undefined) continue
+    const clients = rule && clientsOf(owner, project)
+    if (rule === undefined || clients === undefined) continue
     const problem = rule.trustsLoopback
       ? 'trusts 127.0.0.1, so every task on its host can use it without a password'
-      : 'asks for no password, so every task of the cluster can use it'
-    findings.warn(value.at, `${problem}: ${rule.remedy}`)
+      : `asks for no password, so ${clients} can use it`
+    project.findings.warn(value.at, `${problem}: ${rule.remedy}`)
   }
+}
+
+/** Undefined if it is closed to other projects. */
+function clientsOf({ value, net, ports, routes }: Member, project: Project): string | undefined {
+  const own = value.get('x-meseta')
+  const written = own?.isTable ? own.get('reachable_from')?.plain() : undefined
+  const admitted = written ?? project.findings.attempt(() => reachableFromOf(project))
+  if (net === 'host' || String(admitted) === 'all') return 'every task of the cluster'
+  const isPublished = routes.length > 0 || ports.some(({ isOpen }) => isOpen)
+  return isPublished ? 'everybody who reaches its published port' : undefined
 }
 
 /** The images also run clients, such as psql for a migration. */
