@@ -27,6 +27,7 @@ import { measuredLimits } from './isolators/measured-limits.ts'
 import { nameFiles } from './isolators/name-files.ts'
 import { names } from './isolators/names.ts'
 import { network } from './isolators/network.ts'
+import { networkPolicy } from './isolators/network-policy.ts'
 import { privileges } from './isolators/privileges.ts'
 import { quota } from './isolators/quota.ts'
 import { secrets } from './isolators/secrets.ts'
@@ -39,8 +40,8 @@ import { pause, readText, writeText } from './record.ts'
 // biome-ignore lint/suspicious/noExplicitAny: each isolator gets the configuration that it planned.
 const isolators: readonly Isolator<any>[] = [
   ...[quota, secrets, volumes, fetch, files, image, imageVolumes],
-  ...[limits, privileges, measuredLimits, account, disk, gpus, network, names],
-  ...[nameFiles, linux, devices, firewall, docker, checks],
+  ...[limits, privileges, measuredLimits, account, disk, gpus, network, networkPolicy],
+  ...[names, nameFiles, linux, devices, firewall, docker, checks],
 ]
 /** Docker handles the rest itself. */
 const dockerIsolators = new Set<unknown>([quota, secrets, fetch, disk, firewall, docker, checks])

@@ -1,6 +1,7 @@
 /**
  * The names of services on an agent's host. This actor follows the scheduler's table, stores it, and
- * keeps the host's resolver (src/names) running, which does the rest. Supervised by the agent's node.
+ * keeps the host's resolver (src/names) running, which does the rest. It passes on what the resolver
+ * has refused. Supervised by the agent's node.
  */
 import type { NameTable } from '../../protocol/names.ts'
 import {
@@ -15,6 +16,7 @@ import type { HostSupport } from '../containers/index.ts'
 import { admissionChildren } from './admission.ts'
 import { followNames } from './following.ts'
 import { NamesHost } from './host.ts'
+import { PolicyReports } from './reports.ts'
 import { chosenRange, type HostNames, type NamesOptions } from './support.ts'
 
 export { type NamesOptions, namesOptions, withNames } from './support.ts'
@@ -38,6 +40,9 @@ interface State extends Args {
   isStopping: boolean
   /** The last one that was logged. */
   problem: string | undefined
+  readonly reports: PolicyReports
+  /** The first addresses of the hosts whose others the table has. */
+  listedHosts: ReadonlySet<string>
 }
 
 const behaviour = table<State, [], Args>({
@@ -50,6 +55,8 @@ const behaviour = table<State, [], Args>({
       firewall,
       unstored: undefined,
       problem: undefined,
+      reports: new PolicyReports(),
+      listedHosts: new Set(),
       isExpected: false,
       isWorking: false,
       isStopping: false,
@@ -92,7 +99,10 @@ function work(state: State, cx: Context): void {
   }
   const newest = unstored?.()
   state.unstored = undefined
-  if (newest !== undefined) state.firewall?.admit(newest.entries.flatMap(({ host }) => host ?? []))
+  if (newest !== undefined) {
+    state.firewall?.admit(newest.entries.flatMap(({ host }) => host ?? []))
+    state.listedHosts = new Set(newest.entries.flatMap((each) => each.host_addresses?.[0] ?? []))
+  }
   names.isActive ||= newest !== undefined && newest.entries.length > 0
   cx.job(
     async () => {
@@ -103,9 +113,8 @@ function work(state: State, cx: Context): void {
       state.isWorking = false
       const { hasTable = names.isActive, status } = outcome.ok ? outcome.value : {}
       const problem = outcome.ok ? status?.problem : outcome.error.message
-      if (problem !== undefined && problem !== state.problem)
-        cx.log('error', `names of services do not work on this host: ${problem}`)
-      state.problem = problem
+      logProblem(state, problem, status?.policy?.problem, cx)
+      if (status?.policy !== undefined) state.reports.send(status.policy, state.listedHosts, cx)
       if (state.isStopping || state.unstored !== undefined) return work(state, cx)
       if (!outcome.ok) state.unstored = unstored
       names.isActive = hasTable || state.isExpected
@@ -113,6 +122,19 @@ function work(state: State, cx: Context): void {
       cx.after('work', isStarting ? CHECK_SOON_MS : CHECK_MS, () => work(state, cx))
     },
   )
+}
+
+function logProblem(
+  state: State,
+  ofNames: string | undefined,
+  ofPolicy: string | undefined,
+  cx: Context,
+): void {
+  const problem =
+    (ofNames && `names of services do not work on this host: ${ofNames}`) ??
+    (ofPolicy && `this host does not keep the tasks of teams and projects apart: ${ofPolicy}`)
+  if (problem !== undefined && problem !== state.problem) cx.log('error', problem)
+  state.problem = problem
 }
 
 /**

@@ -3,7 +3,14 @@ import { resolve } from 'node:path'
 import Type, { type Static } from 'typebox'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { switchedOff } from '../../protocol/v1/agent.ts'
-import { namesFiles, parseRange, textOf, writeTaskFiles } from '../../src/names/index.ts'
+import {
+  bridgeFilterAdvice,
+  bridgeSettings,
+  namesFiles,
+  parseRange,
+  textOf,
+  writeTaskFiles,
+} from '../../src/names/index.ts'
 import type { Ports } from '../../src/runtime/index.ts'
 import type { HostSupport } from '../containers/index.ts'
 
@@ -12,7 +19,7 @@ export const namesOptions = {
     Type.Boolean({
       default: true,
       description:
-        'let tasks reach services by name, as in db:5432; this needs root, and adds rules to nftables once a service has such a port',
+        'let tasks reach services by name, as in db:5432, and keep them from the closed ports of other teams and projects; this needs root, and adds rules to nftables once a service has such a port',
     }),
   ),
   names_range: Type.Optional(
@@ -61,20 +68,39 @@ export async function withNames(
   const without = (problem: string) =>
     ok({
       ...support,
-      missing: { ...support.missing, names: problem, ...(unable && { private_ports: unable }) },
+      missing: {
+        ...support.missing,
+        names: problem,
+        network_policy: problem,
+        ...(unable && { private_ports: unable }),
+      },
     })
   if (support.missing.network !== undefined) return without(support.missing.network)
   const directory = resolve(given.names_dir || `${given.work_dir}/names`)
   const { table } = namesFiles(directory)
   const isActive = (await ports.disk.stat(table).catch(() => undefined)) !== undefined
   const problem = given.names === false ? switchedOff.names : unable
-  if (problem === undefined) return ok({ ...support, names: { directory, isActive } })
+  if (problem === undefined) {
+    const isComplete = support.missing.bridge !== undefined || (await canFilterBridges(ports))
+    const missing = {
+      ...support.missing,
+      ...(!isComplete && { network_policy: bridgeFilterAdvice }),
+    }
+    return ok({ ...support, missing, names: { directory, isActive } })
+  }
   if (isActive) {
     // The resolver of its last run then ends, and running tasks return to the host's name servers.
     await ports.disk.removeTree(table)
     await writeTaskFiles(directory, ports)
   }
   return without(problem)
+}
+
+/** The resolver loads the module when a container needs it. */
+async function canFilterBridges({ disk }: Ports): Promise<boolean> {
+  if ((await disk.stat(bridgeSettings)) !== undefined) return true
+  const release = (await textOf('/proc/sys/kernel/osrelease', disk)).trim()
+  return (await textOf(`/lib/modules/${release}/modules.dep`, disk)).includes('/br_netfilter.ko')
 }
 
 async function hostProblem(ports: Ports): Promise<string | undefined> {

@@ -18,6 +18,8 @@ export function namesFiles(directory: string) {
     users: `${directory}/users`,
     /** A `Resident` for each container behind the bridge. */
     residents: `${directory}/residents`,
+    /** A `LocalTask` for each task that the network policy may concern. */
+    tasks: `${directory}/tasks`,
     /** The files that tasks see in /etc. */
     configs: `${directory}/configs`,
   }
@@ -47,6 +49,25 @@ export interface ResolverStatus {
   /** Of the table in the kernel. */
   readonly revision?: string
   readonly problem?: string | undefined
+  readonly policy?: PolicyStatus
+}
+
+/** What the agents of the host report about the network policy. */
+export interface PolicyStatus {
+  /** Why the rules are incomplete. */
+  readonly problem?: string | undefined
+  /** The newest first. */
+  readonly refusals: readonly RecentRefusal[]
+  /** The address at which the table lists ports of this host, and then its others. Empty if it lists none. */
+  readonly addresses: readonly string[]
+}
+
+export interface RecentRefusal {
+  readonly service: string
+  /** The role of a project, or a team. */
+  readonly from: string
+  /** Of the last one, by the wall clock. */
+  readonly atMs: number
 }
 
 type Files = Pick<Disk, 'readFile' | 'list'>

@@ -22,12 +22,19 @@ export async function loadRules(rules: string): Promise<void> {
   await run('sh', ['-c', 'cat | nft -f -'], rules)
 }
 
-/** Their names; undefined if nft fails. Unlike a list of tables, this reads no elements. */
-export async function chainsOf(table: string): Promise<string[] | undefined> {
+/**
+ * Their names by table, as in `inet filter`; undefined if nft fails. Unlike a list of tables, this reads
+ * no elements.
+ */
+export async function listChains(): Promise<Map<string, string[]> | undefined> {
+  type Chain = Readonly<Record<'family' | 'table' | 'name', string>>
   try {
-    const { nftables } = JSON.parse(await run('nft', ['--json', '--terse', 'list', 'chains', 'ip']))
-    const all = nftables as Array<{ readonly chain?: Readonly<Record<'table' | 'name', string>> }>
-    return all.flatMap(({ chain }) => (chain?.table === table ? chain.name : []))
+    const { nftables } = JSON.parse(await run('nft', ['--json', '--terse', 'list', 'chains']))
+    const chains = (nftables as Array<{ readonly chain?: Chain }>).flatMap(
+      ({ chain }) => chain ?? [],
+    )
+    const byTable = Map.groupBy(chains, ({ family, table }) => `${family} ${table}`)
+    return new Map(Array.from(byTable, ([table, all]) => [table, all.map(({ name }) => name)]))
   } catch {
     return undefined
   }

@@ -1,6 +1,7 @@
 /**
  * The resolver of a host, as a program with a `ResolverJob` as its argument. It ends and removes its
- * rules at SIGTERM, when the table is gone, and when no agent or task is left that needs it.
+ * rules at SIGTERM, when the table is gone, and when no agent or task is left that needs it. The rules
+ * of the network policy stay for as long as one does.
  */
 import { mkdirSync, watch } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
@@ -25,11 +26,13 @@ for (const signal of ['SIGTERM', 'SIGINT']) {
     wake()
   })
 }
-const { table, residents } = namesFiles(job.directory)
+const { table, residents, tasks } = namesFiles(job.directory)
 watch(job.directory, (_event, name) => name === basename(table) && wake()).on('error', () => {})
 try {
-  mkdirSync(residents, { recursive: true })
-  watch(residents, () => wake()).on('error', () => {})
+  for (const folder of [residents, tasks]) {
+    mkdirSync(folder, { recursive: true })
+    watch(folder, () => wake()).on('error', () => {})
+  }
 } catch {
   // The disk is full. The regular check finds them too.
 }
@@ -48,5 +51,5 @@ while (isWanted && resolver.hasTable) {
   await resolver.apply()
   if (isWanted) await woken
 }
-await resolver.remove()
+await resolver.remove(resolver.hasTable && (await isUsed(job.directory, disk)))
 process.exit()

@@ -29,6 +29,7 @@ export interface Path {
 }
 
 interface Relay {
+  readonly path: Path
   readonly port: number
   /** TCP connections that are open go on. */
   close(): void
@@ -64,6 +65,15 @@ export class Relays {
 
   constructor(log: (line: string) => void) {
     this.#log = log
+  }
+
+  /** The open paths to other hosts, each with the port at which it begins. */
+  get outward(): Path[] {
+    return [...this.#all.values()].flatMap((relay) =>
+      relay?.path.from.port === 0
+        ? { ...relay.path, from: { ...relay.path.from, port: relay.port } }
+        : [],
+    )
   }
 
   /** Keeps a relay for each of these paths, and no other. */
@@ -109,7 +119,8 @@ function openRelay(path: Path): Promise<Relay> {
   return path.protocol === 'tcp' ? relayTcp(path) : relayUdp(path)
 }
 
-async function relayTcp({ from, to, source }: Path): Promise<Relay> {
+async function relayTcp(path: Path): Promise<Relay> {
+  const { from, to, source } = path
   const options = { allowHalfOpen: true, noDelay: true, keepAlive: true }
   const server = createServer(options, (client) => {
     const place = { host: to.address, port: to.port, ...(source && { localAddress: source }) }
@@ -121,10 +132,11 @@ async function relayTcp({ from, to, source }: Path): Promise<Relay> {
   await once(server.listen(from.port, from.address), 'listening')
   // Such as a lack of file descriptors, which passes.
   server.on('error', () => {})
-  return { port: (server.address() as AddressInfo).port, close: () => void server.close() }
+  return { path, port: (server.address() as AddressInfo).port, close: () => void server.close() }
 }
 
-async function relayUdp({ from, to, source }: Path): Promise<Relay> {
+async function relayUdp(path: Path): Promise<Relay> {
+  const { from, to, source } = path
   const socketFor = ({ address }: Place) => createSocket(isIPv6(address) ? 'udp6' : 'udp4')
   const flows = new Map<string, { readonly socket: UdpSocket; readonly idle: NodeJS.Timeout }>()
   const end = (key: string) => {
@@ -160,5 +172,5 @@ async function relayUdp({ from, to, source }: Path): Promise<Relay> {
     for (const key of [...flows.keys()]) end(key)
     front.close()
   }
-  return { port: front.address().port, close }
+  return { path, port: front.address().port, close }
 }

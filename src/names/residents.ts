@@ -27,12 +27,17 @@ export interface Resident extends Pick<ContainerNames, 'all_ports' | 'dns'> {
 export const residentSuffix = '.json'
 
 /** Returns those that the folder has at the time of each call. */
-export function followingResidents(folder: string, bootId: string): () => Resident[] {
-  let known = new Map<string, Resident | undefined>()
+export const followingResidents = followingFolder<Resident>
+
+/** The same for any documents that describe tasks. Those from before the last boot do not count. */
+export function followingFolder<T extends { readonly bootId: string }>(
+  folder: string,
+  bootId: string,
+): () => T[] {
+  let known = new Map<string, T | undefined>()
   // A file may go at any moment.
   const read = (name: string) =>
-    known.get(name) ??
-    attempt((): Resident => JSON.parse(readFileSync(`${folder}/${name}`, 'utf8')))
+    known.get(name) ?? attempt((): T => JSON.parse(readFileSync(`${folder}/${name}`, 'utf8')))
   return () => {
     const names = attempt(() => readdirSync(folder)) ?? []
     const complete = names.filter((name) => name.endsWith(residentSuffix))

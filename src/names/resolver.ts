@@ -1,6 +1,6 @@
 /**
  * Makes the table of names take effect on this host: as rules in the kernel, and as answers to DNS
- * queries. It runs apart from the agent (main.ts), so that tasks keep their names while that restarts.
+ * queries. It also enforces the network policy (policy/). It runs apart from the agent (main.ts), so that tasks keep their names while that restarts.
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
@@ -13,7 +13,8 @@ import { clientRules } from './client-addresses.ts'
 import { namesFiles, type ResolverJob, type ResolverStatus } from './directory.ts'
 import { type DnsServer, serveDns, type Upstream } from './dns-server.ts'
 import { hostsIn, isLoopback } from './hosts-file.ts'
-import { chainsOf, changeRoute, claimRange, containerBridges, loadRules, run } from './kernel.ts'
+import { changeRoute, claimRange, containerBridges, listChains, loadRules, run } from './kernel.ts'
+import { Enforcer } from './policy/enforcer.ts'
 import { DOCKER_RESOLVER, defaultRanges, resolverIn } from './range.ts'
 import { inwardPaths, outwardPaths, Relays } from './relays.ts'
 import { followingResidents, type Resident } from './residents.ts'
@@ -51,6 +52,7 @@ export class Resolver {
   readonly #hosts = following('/etc/hosts', hostsIn)
   readonly #residents: () => readonly Resident[]
   readonly #relays: Relays
+  readonly #enforcer: Enforcer
   #status: ResolverStatus
   #bridges = containerBridges()
   #dns: DnsServer | undefined
@@ -76,6 +78,8 @@ export class Resolver {
     this.#residents = followingResidents(this.#files.residents, bootId)
     const last = following<ResolverStatus>(this.#files.status, JSON.parse)()
     const holdsRange = last?.bootId === bootId && last.holdsRange
+    const refusals = last?.policy?.refusals ?? []
+    this.#enforcer = new Enforcer(`${this.#tableName}_policy`, this.#files.tasks, bootId, refusals)
     const range = last?.range !== undefined && { range: last.range }
     const isServing = holdsRange && last.isServing
     this.#status = { pid: process.pid, bootId, job, ...range, holdsRange, isServing }
@@ -88,6 +92,32 @@ export class Resolver {
 
   /** Brings the kernel up to date. After a failure, the next call starts afresh. */
   async apply(): Promise<void> {
+    // Neither waits for the other, nor fails with it.
+    await Promise.all([this.#applyNames(), this.#applyPolicy()])
+    // The names may have got a range, or new relays.
+    await this.#applyPolicy()
+  }
+
+  async #applyPolicy(): Promise<void> {
+    const table = this.#table()
+    if (table === undefined) return
+    const enforcer = this.#enforcer
+    await enforcer.apply(table, {
+      residents: this.#residents(),
+      relays: this.#relays.outward,
+      range: this.#status.holdsRange ? this.#status.range : undefined,
+      isLocal: this.#localTest(),
+    })
+    const { problem, refusals, listedAddress } = enforcer
+    const addresses = listedAddress
+      ? [...new Set([listedAddress, ...outerAddresses(this.#bridges)])]
+      : []
+    const policy = { problem, refusals, addresses }
+    if (problem !== undefined && problem !== this.#status.policy?.problem) this.#log(problem)
+    if (JSON.stringify(policy) !== JSON.stringify(this.#status.policy)) this.#report({ policy })
+  }
+
+  async #applyNames(): Promise<void> {
     const table = this.#table()
     const loaded = this.#loaded
     const residents = this.#residents().filter(({ all_ports }) => all_ports?.service !== undefined)
@@ -138,21 +168,27 @@ export class Resolver {
     const bridges = containerBridges()
     if (String(bridges) !== String(this.#bridges)) this.#loaded = undefined
     this.#bridges = bridges
-    if (this.#loaded === undefined) return
+    const [chains] = await Promise.all([listChains(), this.#enforcer.readRefusals()])
+    if (chains === undefined) return
     // Saved rules may also have been added to ours.
-    const versions = (await chainsOf(this.#tableName))?.filter((name) =>
-      name.startsWith('version_'),
-    )
-    if (versions === undefined || String(versions) === this.#loaded.version) return
-    this.#log('another program has changed the rules; loading them again')
-    this.#loaded = undefined
+    const versions = chains
+      .get(`ip ${this.#tableName}`)
+      ?.filter((name) => name.startsWith('version_'))
+    const hasNames = this.#loaded === undefined || String(versions) === this.#loaded.version
+    if (!hasNames) this.#loaded = undefined
+    if (!(this.#enforcer.verify(chains) && hasNames))
+      this.#log('another program has changed the rules; loading them again')
   }
 
-  /** Leaves the host as it was. */
-  async remove(): Promise<void> {
+  /**
+   * Leaves the host as it was.
+   * @param keepsPolicy for tasks that go on
+   */
+  async remove(keepsPolicy = false): Promise<void> {
     this.#report({ isServing: false })
     this.#dns?.close()
     await loadRules(removalOf(this.#tableName)).catch((error) => this.#log(error.message))
+    if (!keepsPolicy) await this.#enforcer.remove()
     await this.#release()
   }
 
@@ -193,6 +229,8 @@ export class Resolver {
   }
 
   #upstreamsFor(client: string): readonly Upstream[] {
+    // Queries could carry data to the outside.
+    if (this.#enforcer.isInternal(client)) return []
     const { dns = [] } = this.#residents().find(({ address }) => address === client) ?? {}
     // Its loopback is the container itself. Docker's address of this resolver adds nothing.
     const own = dns
@@ -233,6 +271,14 @@ export class Resolver {
 function ownAddresses(): Set<string> {
   const devices = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
   return new Set(devices.map(({ address }) => address))
+}
+
+/** Those that other hosts may reach. */
+function outerAddresses(bridges: readonly string[]): string[] {
+  return Object.entries(networkInterfaces())
+    .filter(([name]) => !bridges.includes(name) && !name.startsWith('veth'))
+    .flatMap(([, addresses = []]) => addresses.filter(({ internal }) => !internal))
+    .map(({ address }) => address)
 }
 
 /** Root, as under `meseta up`, and the user of the unit meseta@proxy if the host has it. */

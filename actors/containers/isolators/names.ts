@@ -118,7 +118,7 @@ function hasOwnFile({ container }: ContainerConfig): boolean {
   return volumes.some(({ container_path }) => ['/etc', resolvConf].includes(container_path))
 }
 
-function idOf({ control }: ContainerPaths): string {
+export function idOf({ control }: ContainerPaths): string {
   return createHash('sha256').update(control).digest('hex').slice(0, 32)
 }
 

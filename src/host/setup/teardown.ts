@@ -65,5 +65,7 @@ async function endResolver(directory: string, note: Note): Promise<void> {
   // A copied directory has the status of the original, whose rules must stay.
   if (status?.job.directory !== directory) return
   if (runs()) process.kill(status.pid, 'SIGKILL')
-  if (status.holdsRange) await new Resolver(status.job, note).remove()
+  // One that was ended while tasks ran has left their network policy.
+  if (status.holdsRange || status.policy !== undefined)
+    await new Resolver(status.job, note).remove()
 }
