@@ -9,7 +9,7 @@ export const checksFreshMs = 40_000
 const text = Type.String({ maxLength: checkTextMax })
 
 const FailedCheck = Type.Object({
-  /** `disk`, `names`, `bridge`, `forwarding`, `egress`, `proxy` or `peer`. Readers ignore others. */
+  /** `disk`, `names`, `policy`, `bridge`, `forwarding`, `egress`, `proxy` or `peer`. Readers ignore others. */
   check: text,
   /** The directory, or the address of the bridge, the proxy or the peer. */
   target: text,

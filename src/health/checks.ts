@@ -59,6 +59,14 @@ export function* checkProblems(failures: readonly Failure[]): Generator<Problem>
       `the proxy on ${hostsOf(proxies)} does not serve ${proxies[0].target}: ${proxies[0].error}`,
       `As root on ${proxies[0].host}, run "meseta doctor", and read the daemon's log. Another program may have the port.`,
     )
+  const policies = of('policy')
+  if (policies[0] !== undefined)
+    yield problem(
+      'network-policy-failed',
+      subjectOf(policies),
+      `the tasks on ${hostsOf(policies)} may reach the closed ports of other teams and projects: ${policies[0].error}`,
+      `On ${policies[0].host}, check that nft works, and that the kernel has the modules nf_tables, nft_fib_inet, nft_reject_inet and br_netfilter. The host tries again by itself.`,
+    )
   const peers = [...Map.groupBy(of('peer'), ({ target }) => target)]
   for (const [address, all] of peers.slice(0, peersMax)) {
     const { hostname: name = address, service, error } = all[0]!

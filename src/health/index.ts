@@ -139,6 +139,7 @@ const harmless: readonly Code[] = ['disk-nearly-full', 'clock-skew', 'backup-ove
 const ofWork: readonly Code[] = [
   'bridge-failed',
   'names-failed',
+  'network-policy-failed',
   'proxy-silent',
   'address-unreachable',
   'route-down',

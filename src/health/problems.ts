@@ -29,6 +29,7 @@ export const severities = {
   'replica-not-voting': 'warning',
   'disk-nearly-full': 'warning',
   'clock-skew': 'warning',
+  'network-policy-failed': 'warning',
   'agent-disk-full': 'warning',
   'agent-disconnected': 'warning',
   'agent-unreachable': 'warning',

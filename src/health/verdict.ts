@@ -11,6 +11,7 @@ const causes: Readonly<Partial<Record<Code, string>>> = {
   'disk-failed': 'a host cannot write to its disk',
   'bridge-failed': 'the containers on a host are cut off',
   'names-failed': 'the names of services do not resolve on a host',
+  'network-policy-failed': 'the tasks on a host may reach the closed ports of others',
   'proxy-silent': 'a proxy does not answer',
   'address-unreachable': 'a host cannot reach the instances on another',
   'port-blocked': 'a port between servers is blocked',

@@ -456,6 +456,8 @@ test('each kind of problem has a row, unless the nodes of a service report it', 
   codes.push('volume-unused', 'no-backups')
   // late-agents-long.test.ts follows the advice for this one.
   codes.push('document-outdated')
+  // network-policy-long.test.ts follows the advice for this one.
+  codes.push('network-policy-failed')
   // state-advice-long.test.ts follows the advice for this one.
   codes.push('quorum-on-one-host')
   assert.equal([...new Set(codes)].sort(), Object.keys(severities).sort())

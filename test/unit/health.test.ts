@@ -98,6 +98,7 @@ const rows: Record<Code, readonly [Facts, RegExp, ...also: Code[]]> = {
   'no-agents': [{ ...facts(), agents: { active: 0, agents: [] } }, /join-token create agent/],
   'bridge-failed': [failing({ check: 'forwarding' }), /containers on c are cut off.*ip_forward=1/],
   'names-failed': [failing({ check: 'names' }), /do not resolve on c: it is silent On c/],
+  'network-policy-failed': [failing({ check: 'policy' }), /tasks on c may reach the closed ports/],
   'proxy-silent': [failing({ check: 'proxy', target: ':80' }), /proxy on c does not serve :80/],
   'address-unreachable': [failing(peer), /c cannot reach db on w at 10.0.0.9.*As root on w/],
   'no-proxy': [{ ...facts(), without_proxy: ['web'] }, /routes of web.*init --proxy" on a/],

@@ -69,6 +69,7 @@ export class HostChecks {
     const checks = [
       ...[...new Set([...own, ...directories])].filter(isToBeWritten).map(diskCheck),
       ...(names ? [namesCheck(names.status, residents)] : []),
+      ...policyChecks(names),
       ...bridgeChecks(residents, peers[0]?.target),
       ...(proxy ? proxyChecks(host) : []),
       ...peers,
@@ -168,6 +169,17 @@ function namesCheck(
     if (namespace !== undefined) await askResolverFrom(namespace, resolverIn(range))
   }
   return { check: 'names', target: '', attempt }
+}
+
+/** None while no service is closed to anybody. */
+function policyChecks({ table, status }: Partial<ReturnType<typeof namesOf>> = {}): Check[] {
+  const problem = status?.policy?.problem
+  if (problem === undefined && !table?.entries.some(({ policy }) => policy && !policy.open))
+    return []
+  const attempt = async () => {
+    if (problem !== undefined) throw new Error(problem)
+  }
+  return [{ check: 'policy', target: '', attempt }]
 }
 
 /** @param peer the address of another host */

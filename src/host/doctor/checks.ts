@@ -12,6 +12,7 @@ import { stateDirectories } from './host.ts'
 const passed: Readonly<Record<string, string>> = {
   disk: 'the disks of this host take writes',
   names: 'the names of services resolve on this host',
+  policy: 'this host keeps its tasks from the closed ports of other teams and projects',
   forwarding: 'net.ipv4.ip_forward is on, as the containers of this host need',
   proxy: 'the proxy of this host answers',
   peer: 'this host reaches the instances on other hosts',

@@ -52,6 +52,7 @@ import { checkFormerDefaults } from './former-defaults.ts'
 import { healthFindings } from './health.ts'
 import { checkAgentDisk, checkDisk, checkSecrecy, checkService, stateDirectories } from './host.ts'
 import { checkMailboxes } from './mailboxes.ts'
+import { checkNetworkPolicy } from './network-policy.ts'
 import { checkNode } from './node.ts'
 import { checkOffers } from './offers.ts'
 import { checkOldNodes, confinedNodes } from './old-nodes.ts'
@@ -285,6 +286,8 @@ async function* checkCluster(
   yield* await checkMailboxes(client, services ?? [], nodes)
   yield* checkFeatures(agents)
   yield* await checkRules(client)
+  const infos = agents.map(({ agent_info }) => agent_info)
+  yield* await checkNetworkPolicy(client, documents ?? new Map(), infos)
   yield* checkOffers(frameworks)
   return agents
 }

@@ -44,6 +44,7 @@ const pages: Readonly<Partial<Record<Code, string>>> = {
   'proxy-silent': '/services',
   'bridge-failed': '/agents',
   'names-failed': '/agents',
+  'network-policy-failed': '/agents',
   'address-unreachable': '/agents',
   'no-agents': '/agents',
   'agent-disk-full': '/agents',
