@@ -62,7 +62,10 @@ while True:
 
 const small = { cpus: 0.1, mem: 32, update: { healthy_after: 0 } }
 function serviceOn(host: string, field: 'service' | 'to', more = {}) {
-  const ports = { tcp: { [field]: 7, private: true }, udp: { [field]: 7, protocol: 'udp' } }
+  const ports = {
+    tcp: { [field]: 7, private: true },
+    udp: { [field]: 7, protocol: 'udp', private: false },
+  }
   return { ...small, command: ['python3', '-c', server], ports, place: { on: { host } }, ...more }
 }
 const idle = (net: string) => ({
@@ -90,9 +93,10 @@ async function answers(net, targets: string, expected: string): Promise<void> {
   })
 }
 
+/** Of names. The addresses behind a bridge are closed without them too. */
 const traces = (host: Host) =>
   host.run(
-    'nft list tables | grep meseta; ip -4 route show table all | grep -F 240.86; pgrep -f "names/[m]ain"; true',
+    'nft list tables | grep meseta | grep -v _private; ip -4 route show table all | grep -F 240.86; pgrep -f "names/[m]ain"; true',
   )
 
 test.after(() => hosts.close())
@@ -261,11 +265,11 @@ onHosts('other machines reach no private port, and no address behind a host', sl
 })
 
 onHosts(
-  "an agent closes its host's loopback to bridges, and warns of forwarding",
+  "an agent closes its host's loopback to bridges, and routes for nobody else",
   slow,
   async () => {
     assert.match(await h2.run('iptables -S INPUT'), /-d 127.0.0.0.8 -i meseta0 .* -j DROP/)
-    assert.match(await h2.journal(), 'has turned on net.ipv4.ip_forward')
+    assert.match(await h2.run('iptables -S FORWARD'), '-P FORWARD DROP')
   },
 )
 
@@ -423,6 +427,7 @@ onHosts('a host has the last table after a power loss', slow, async () => {
 onHosts('nothing is left when an agent without tasks stops', slow, async () => {
   await h2.run('systemctl stop meseta')
   await soon('the rules to go', async () => (await traces(h2)) === '')
+  assert.not.match(await h2.run('nft list ruleset'), 'meseta_')
 })
 
 onHosts('a host that leaves takes its rules out of the firewall', slow, async () => {

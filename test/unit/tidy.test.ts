@@ -57,7 +57,7 @@ test('imports run one way: actors -> src -> protocol', () => {
 test('imports run downward inside src', () => {
   // From the bottom. A folder imports only those before it, and the single files in src.
   const layers =
-    `base runtime adapters modules resources settings framework usage sandbox registry containers
+    `base runtime adapters modules resources settings framework usage sandbox registry firewall containers
     names security workloads proxy testing bench ui terminal health cluster submit backup engines host
     cli packages`.split(/\s+/)
   const folderOf = (path: string) => /^src\/([^/]+)\//.exec(path)?.[1]

@@ -1,5 +1,7 @@
 /** Keeps the rules of a host as its containers need them, whatever other programs do to them. */
 import { basename } from 'node:path'
+import { type Family, iptablesProgram, isNative } from '../../../src/firewall/iptables.ts'
+import { OWN_PREFIX } from '../../../src/firewall/ruleset.ts'
 import { documentOf, resolverStatus } from '../../../src/names/index.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import { hasProgram } from '../host/mounting.ts'
@@ -8,13 +10,14 @@ import { natAdvice, restoreRules } from '../isolators/network.ts'
 import type { ContainerPaths } from '../paths.ts'
 import { readText, writeText } from '../record.ts'
 import { openFirewalld } from './firewalld.ts'
+import { dropByDefault, notForwarded, policyState } from './forwarding.ts'
 import { Mappings, mappedIn } from './mappings.ts'
 import { type Bridge, inTurn, type Needs, needsFile, needsPrefix, shortDigest } from './needs.ts'
 import {
-  type Chain,
+  commentOfPolicy,
   hasMarkers,
   iptablesChanges,
-  isNative,
+  type ListedChain,
   loopbackRules,
   type Openings,
   openNftables,
@@ -34,6 +37,12 @@ export interface FirewallSettings {
   readonly networks: readonly string[]
 }
 
+/** The families whose forwarding the agent's tasks have turned on. The host's next boot ends that. */
+interface Forwarded {
+  readonly bootId: string
+  readonly families: readonly Family[]
+}
+
 export class Firewall implements HostFirewall {
   readonly directory: string
   readonly #settings: FirewallSettings
@@ -46,7 +55,11 @@ export class Firewall implements HostFirewall {
   /** Until when each is admitted (monotonic). Undefined: use the hosts of the agent's last run. */
   #hosts: Map<string, number> | undefined
   readonly #mappings = new Mappings()
-  #isFilterNative = false
+  /** The families whose table `filter` only nft can read. */
+  readonly #native = new Set<Family>()
+  /** Whether ip6tables may have rules of the agent, or of its last run. */
+  #usesIp6tables = true
+  #isStopping = false
   /** The update that has not begun yet. Containers that start together share it. */
   #next: Promise<void> | undefined
   /** For each problem of the last update, how many updates in a row have had it. */
@@ -56,7 +69,7 @@ export class Firewall implements HostFirewall {
     this.directory = settings.directory
     this.#settings = settings
     this.#ports = ports
-    this.#owner = `meseta_${shortDigest(settings.directory)}`
+    this.#owner = OWN_PREFIX + shortDigest(settings.directory)
   }
 
   get hasPrivatePorts(): boolean {
@@ -73,6 +86,26 @@ export class Firewall implements HostFirewall {
     for (const address of addresses) hosts.set(address, Number.POSITIVE_INFINITY)
     this.#hosts = hosts
     if (isNew) this.update().catch(() => {})
+  }
+
+  async allowForwarding(families: readonly Family[]): Promise<void> {
+    const ports = this.#ports
+    const off = await notForwarded(families, ports)
+    if (off.length === 0) return
+    await inTurn(async () => {
+      await ports.disk.makeDirectory(this.directory, 0o700)
+      await this.#storeForwarded([...new Set([...(await this.#forwarded()), ...off])])
+      for (const family of off) {
+        await dropByDefault(family, this.#run)
+        const text = `tasks need forwarding, so the policy of FORWARD in ${iptablesProgram[family]} is now DROP, which keeps this host from routing for others`
+        ports.log.write('info', text)
+      }
+    })
+  }
+
+  stop(): Promise<void> {
+    this.#isStopping = true
+    return this.update()
   }
 
   update(joined?: ContainerPaths): Promise<void> {
@@ -104,19 +137,60 @@ export class Firewall implements HostFirewall {
     const { namesDirectory } = this.#settings
     const names = namesDirectory ? await resolverStatus(namesDirectory, ports) : undefined
     const range = names?.holdsRange ? names.range : undefined
-    const openings = { owner: this.#owner, bridges: bridgesOf(all), range }
+    const bridges = bridgesOf(all)
     const chains = (await this.#chains().catch(report)) ?? []
-    // First: no port may be mapped again before it is closed.
-    await this.#closePorts(all, openings, chains).catch((error: Error) => {
+    const forwarded = await this.#keepPolicies(chains, report)
+    // Before the mappings: no port may be mapped again before it is closed.
+    const isClosed = await this.#closePorts(all, bridges, chains).catch((error: Error) => {
       report(error)
-      throw error
+      if (all.some(hasClosedPorts)) throw error
+      return false
     })
-    await this.#openIptables(openings, joined, report).catch(report)
+    const openings = { owner: this.#owner, bridges, range, closesAddresses: !isClosed }
+    const bootId = await ports.host.bootId()
+    // A stopped agent without tasks leaves only the policy.
+    const marked = this.#isStopping && all.length === 0 ? [] : forwarded
+    const openingsOf = (family: Family) => ({
+      ...openings,
+      policyBootId: marked.includes(family) ? bootId : undefined,
+    })
+    await this.#openIptables(openingsOf('ip'), joined, report).catch(report)
+    await this.#openIp6tables(openingsOf('ip6')).catch(report)
     await this.#guardLoopback(openings, chains).catch(report)
-    const isFilterNative = this.#isFilterNative
-    await openNftables({ ...openings, isFilterNative }, chains, this.#run).catch(report)
+    await openNftables(openings, chains, this.#native, this.#run).catch(report)
     await this.#openFirewalld(openings, chains).catch(report)
-    if (all.length === 0) await ports.disk.removeTree(this.directory)
+    if (all.length + forwarded.length === 0) await ports.disk.removeTree(this.directory)
+  }
+
+  async #forwarded(): Promise<readonly Family[]> {
+    const { disk, host } = this.#ports
+    const stored = await documentOf<Forwarded>(`${this.directory}/forwarded`, disk)
+    return stored !== undefined && stored.bootId === (await host.bootId()) ? stored.families : []
+  }
+
+  async #storeForwarded(families: readonly Family[]): Promise<void> {
+    const { disk, host } = this.#ports
+    const stored: Forwarded = { bootId: await host.bootId(), families }
+    await writeText(disk, `${this.directory}/forwarded`, JSON.stringify(stored))
+  }
+
+  /** Sets the policies again after a reload. Returns the families whose policy the agent still keeps. */
+  async #keepPolicies(chains: readonly ListedChain[], report: (error: Error) => void) {
+    const { host, log } = this.#ports
+    const before = await this.#forwarded()
+    const kept: Family[] = []
+    for (const family of before) {
+      const marker = commentOfPolicy(this.#owner, await host.bootId())
+      const state = await policyState(family, marker, chains, this.#run)
+      if (state === 'reloaded') await dropByDefault(family, this.#run).catch(report)
+      if (state !== 'overruled') kept.push(family)
+      else {
+        const text = `the policy of FORWARD in ${iptablesProgram[family]} has been set to ACCEPT, so this host now routes between all its networks`
+        log.write('warn', text)
+      }
+    }
+    if (kept.length < before.length) await this.#storeForwarded(kept)
+    return kept
   }
 
   async #readNeeds(): Promise<void> {
@@ -130,24 +204,28 @@ export class Firewall implements HostFirewall {
     }
   }
 
-  async #chains(): Promise<Chain[]> {
-    if (!(await hasProgram('nft', this.#ports, PATH.split(':')))) return []
+  async #chains(): Promise<ListedChain[]> {
+    if (!(await this.#has('nft'))) return []
     const { nftables } = JSON.parse(await this.#run(['nft', '--json', '--terse', 'list', 'chains']))
-    return (nftables as Array<{ readonly chain?: Chain }>).flatMap(({ chain }) => chain ?? [])
+    return (nftables as Array<{ readonly chain?: ListedChain }>).flatMap(({ chain }) => chain ?? [])
   }
 
-  async #closePorts(all: readonly Needs[], { bridges }: Openings, chains: readonly Chain[]) {
+  /** Returns whether nftables closes all that must be closed. */
+  async #closePorts(
+    all: readonly Needs[],
+    bridges: readonly Bridge[],
+    chains: readonly ListedChain[],
+  ): Promise<boolean> {
+    if (!all.some(hasClosedPorts) && !(await this.#has('nft'))) return false
     const table = `${this.#owner}_private`
-    const isPresent = chains.some((chain) => chain.table === table)
     const ports = all.flatMap(({ privatePorts }) => privatePorts)
-    const isClosed = all.some((needs) => needs.isClosed)
-    if (ports.length === 0 && !isClosed && !isPresent) return
+    const isWanted = ports.length > 0 || bridges.some(({ isClosed }) => isClosed)
     const hosts = await this.#admitted()
     const admitted = [...hosts, ...this.#settings.networks]
-    const devices = bridges.map(({ device }) => device)
-    const rules = privacyRules(table, { ports, isClosed, bridges: devices, admitted })
-    if (await this.#load(table, rules, ports.length > 0 || isClosed, chains))
+    const rules = privacyRules(table, { ports, bridges, admitted })
+    if (await this.#load(table, rules, isWanted, chains))
       await writeText(this.#ports.disk, `${this.directory}/hosts`, JSON.stringify(hosts))
+    return true
   }
 
   async #admitted(): Promise<readonly string[]> {
@@ -163,7 +241,7 @@ export class Firewall implements HostFirewall {
    * because a reload of saved rules brings back an older table, or adds it to this one.
    * Returns whether it was replaced.
    */
-  async #load(table: string, rules: string, isWanted: boolean, chains: readonly Chain[]) {
+  async #load(table: string, rules: string, isWanted: boolean, chains: readonly ListedChain[]) {
     const version = `version_${shortDigest(rules, 16)}`
     const present = chains.filter((chain) => chain.table === table)
     const versions = present.map(({ name }) => name).filter((name) => name.startsWith('version_'))
@@ -173,20 +251,19 @@ export class Firewall implements HostFirewall {
     return true
   }
 
-  async #guardLoopback({ bridges }: Openings, chains: readonly Chain[]): Promise<void> {
+  async #guardLoopback({ bridges }: Openings, chains: readonly ListedChain[]): Promise<void> {
     const table = `${this.#owner}_loopback`
-    const guarded = this.#isFilterNative ? bridges : []
+    const guarded = this.#native.has('ip') ? bridges : []
     await this.#load(table, loopbackRules(table, guarded), guarded.length > 0, chains)
   }
 
   async #openIptables(openings: Openings, joined: Set<string>, report: (error: Error) => void) {
     const ports = this.#ports
-    if (!(await hasProgram('iptables-save', ports, PATH.split(':')))) return
+    if (!(await this.#has('iptables-save'))) return
     const attached = [...this.#needs]
       .filter(([, { plugins }]) => plugins !== undefined)
       .map(([name, needs]) => ({ ...needs, name, id: basename(needs.run.sandbox) }))
-    let saved = await this.#run(['iptables-save'])
-    this.#isFilterNative = isNative('filter', saved)
+    let saved = await this.#save('ip')
     if (attached.length > 0 && isNative('nat', saved)) report(new Error(natAdvice))
     const isFlushed = !hasMarkers(this.#owner, saved)
     let present = mappedIn(saved)
@@ -198,7 +275,7 @@ export class Firewall implements HostFirewall {
       ports.log.write('info', 'the rules for the networks of tasks are gone; making them again')
       for (const { run, plugins = [] } of lost)
         await restoreRules(run, plugins, ports).catch(report)
-      saved = await this.#run(['iptables-save'])
+      saved = await this.#save('ip')
       present = mappedIn(saved)
     }
     const mapped = this.#mappings.update(
@@ -211,7 +288,28 @@ export class Firewall implements HostFirewall {
     if (changes !== '') await this.#run(['iptables-restore', '--wait', '--noflush'], changes)
   }
 
-  async #openFirewalld(openings: Openings, chains: readonly Chain[]): Promise<void> {
+  async #openIp6tables(openings: Openings): Promise<void> {
+    const isNeeded =
+      openings.policyBootId !== undefined || openings.bridges.some(({ hasIpv6 }) => hasIpv6)
+    if (!isNeeded && !this.#usesIp6tables) return
+    this.#usesIp6tables = isNeeded
+    if (!(await this.#has('ip6tables-save'))) return
+    const changes = iptablesChanges(openings, false, await this.#save('ip6'), 'ip6')
+    if (changes !== '') await this.#run(['ip6tables-restore', '--wait', '--noflush'], changes)
+  }
+
+  async #save(family: Family): Promise<string> {
+    const saved = await this.#run([`${iptablesProgram[family]}-save`])
+    if (isNative('filter', saved)) this.#native.add(family)
+    else this.#native.delete(family)
+    return saved
+  }
+
+  #has(program: string): Promise<boolean> {
+    return hasProgram(program, this.#ports, PATH.split(':'))
+  }
+
+  async #openFirewalld(openings: Openings, chains: readonly ListedChain[]): Promise<void> {
     const { disk } = this.#ports
     const file = `${this.directory}/trusted`
     const before = (await documentOf<string[]>(file, disk)) ?? []
@@ -232,9 +330,22 @@ export class Firewall implements HostFirewall {
   }
 }
 
+function hasClosedPorts({ privatePorts, isClosed = false }: Needs): boolean {
+  return privatePorts.length > 0 || isClosed
+}
+
+/** The addresses of a network that is not masqueraded are meant to be routed, unless a container there objects. */
 function bridgesOf(all: readonly Needs[]): Bridge[] {
-  const networks = new Map<string, readonly string[]>()
-  for (const { device, masqueraded } of all.flatMap(({ bridges }) => bridges))
-    networks.set(device, [...new Set([...(networks.get(device) ?? []), ...masqueraded])])
-  return [...networks].map(([device, masqueraded]) => ({ device, masqueraded }))
+  const used = all.flatMap((needs) =>
+    needs.bridges.map((bridge) => {
+      const { isClosed = bridge.masqueraded.length > 0 } = bridge
+      return { ...bridge, isClosed: isClosed || hasClosedPorts(needs) }
+    }),
+  )
+  return [...Map.groupBy(used, ({ device }) => device)].map(([device, own]) => ({
+    device,
+    masqueraded: [...new Set(own.flatMap(({ masqueraded }) => masqueraded))],
+    isClosed: own.some(({ isClosed }) => isClosed),
+    hasIpv6: own.some(({ hasIpv6 }) => hasIpv6),
+  }))
 }

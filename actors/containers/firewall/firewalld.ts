@@ -2,7 +2,7 @@
  * firewalld owns its table, so it is asked to put the bridges into the zone `trusted`. CNI's plugin
  * puts each task's address there, but a reload forgets those.
  */
-import type { Chain, Openings, Run } from './openings.ts'
+import type { ListedChain, Openings, Run } from './openings.ts'
 
 /**
  * A bridge that is in a zone stays there. Resolves with the bridges that this agent has put into one.
@@ -11,7 +11,7 @@ import type { Chain, Openings, Run } from './openings.ts'
 export async function openFirewalld(
   { bridges }: Openings,
   trusted: readonly string[],
-  chains: readonly Chain[],
+  chains: readonly ListedChain[],
   run: Run,
 ): Promise<readonly string[]> {
   if (bridges.length + trusted.length === 0) return []

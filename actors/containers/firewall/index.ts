@@ -1,6 +1,7 @@
 /**
- * The firewall of an agent's host: it closes private ports, and lets the traffic of bridges pass.
- * This actor repairs the rules after another program has removed them. Supervised by the agent's node.
+ * The firewall of an agent's host: it closes private ports and the addresses of tasks, and lets the
+ * traffic of bridges pass, but no other. This actor repairs the rules after another program has
+ * removed them. Supervised by the agent's node.
  */
 import Type from 'typebox'
 import { MesetaError } from '../../../protocol/errors.ts'
@@ -51,7 +52,7 @@ export function withFirewall(
 /** Removes the rules of an agent that has stopped, once its containers are destroyed. */
 export function removeFirewallRules(workDir: string, ports: Ports): Promise<void> {
   const settings = { directory: directoryIn(workDir), namesDirectory: undefined, networks: [] }
-  return new Firewall(settings, ports).update()
+  return new Firewall(settings, ports).stop()
 }
 
 function directoryIn(workDir: string): string {
@@ -73,7 +74,7 @@ const behaviour = table<State, [], State>({
   stopping({ firewall }, cx) {
     // It removes the rules of the tasks that have just ended.
     cx.job(
-      () => firewall.update(),
+      () => firewall.stop(),
       () => cx.stop(),
     )
   },

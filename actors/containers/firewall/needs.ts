@@ -6,11 +6,14 @@ import { Slots } from '../slots.ts'
 
 export type PrivatePort = NonNullable<NetworkInfo['private_ports']>[number]
 
-/** A bridge for which the host is the gateway. */
+/** A bridge for which the host is the gateway, or the device of a single container. */
 export interface Bridge {
   readonly device: string
   /** The IPv4 networks behind it that take the host's address when they connect elsewhere. */
   readonly masqueraded: readonly string[]
+  /** Other machines must not reach the addresses behind it. Default: if it has such networks. */
+  readonly isClosed?: boolean
+  readonly hasIpv6?: boolean
 }
 
 export interface Needs {

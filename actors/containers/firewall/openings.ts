@@ -4,6 +4,16 @@
  *
  * Forwarded packets get past the default of a chain only: a rule of the administrator still wins.
  */
+import { type Family, iptablesTable, isNative } from '../../../src/firewall/iptables.ts'
+import { isOfIptables, nftablesTables } from '../../../src/firewall/nftables.ts'
+import {
+  type Chain,
+  closingRule,
+  OWN_PREFIX,
+  type Rule as PresentRule,
+  refusesByDefault,
+  type Table,
+} from '../../../src/firewall/ruleset.ts'
 import { type Bridge, shortDigest } from './needs.ts'
 
 /** Resolves with its output. */
@@ -17,12 +27,14 @@ export interface Openings {
   readonly range: string | undefined
   /** The ids of the containers with mapped ports. */
   readonly mapped?: readonly string[]
-  /** Only nft can read the table `ip filter`. */
-  readonly isFilterNative?: boolean
+  /** Whether nftables cannot close the addresses behind the bridges. */
+  readonly closesAddresses?: boolean
+  /** The id of the boot, while the agent keeps the policy of FORWARD. */
+  readonly policyBootId?: string | undefined
 }
 
 /** As `nft --json list chains` has it. */
-export interface Chain {
+export interface ListedChain {
   readonly family: string
   readonly table: string
   readonly name: string
@@ -43,20 +55,35 @@ function markerOf(container: string): Rule {
   return ['POSTROUTING', '', '', container]
 }
 
-function rulesOf({ bridges, range }: Openings): Rule[] {
+function markerOfPolicy(bootId: string): Rule {
+  return ['FORWARD', '', '', bootId]
+}
+
+export function commentOfPolicy(owner: string, bootId: string): string {
+  return commentOf(owner, markerOfPolicy(bootId))
+}
+
+/** With IPv6, only forwarded packets need rules. */
+function rulesOf(openings: Openings, family: string): Rule[] {
+  if (family !== 'ip6') return allRulesOf(openings)
+  const bridges = openings.bridges.filter(({ hasIpv6 }) => hasIpv6)
+  return allRulesOf({ ...openings, bridges }).filter(([chain]) => chain === 'FORWARD')
+}
+
+function allRulesOf({ bridges, range, closesAddresses }: Openings): Rule[] {
   const state = '-m conntrack --ctstate'
-  return bridges.flatMap(({ device, masqueraded }): Rule[] => {
+  return bridges.flatMap(({ device, masqueraded, isClosed }): Rule[] => {
     const [from, to] = [`iifname "${device}"`, `oifname "${device}"`]
     const names: Rule[] = [
       ['INPUT', `-i ${device} -d ${range} -j ACCEPT`, `${from} ip daddr ${range} accept`],
       ['INPUT', `-i ${device} ${state} DNAT -j ACCEPT`, `${from} ct status dnat accept`],
     ]
+    const unasked = '-m conntrack ! --ctstate RELATED,ESTABLISHED,DNAT -j DROP'
+    const closing: Rule = ['FORWARD', `! -i ${device} -o ${device} ${unasked}`]
     return [
       // The plugin portmap sets route_localnet, which opens the host's loopback to the bridge.
-      [
-        'INPUT',
-        `-i ${device} -d 127.0.0.0/8 -m conntrack ! --ctstate RELATED,ESTABLISHED,DNAT -j DROP`,
-      ],
+      ['INPUT', `-i ${device} -d 127.0.0.0/8 ${unasked}`],
+      ...(closesAddresses && isClosed ? [closing] : []),
       ...(range === undefined ? [] : names),
       ['FORWARD', `-i ${device} -j ACCEPT`, `${from} accept`],
       ['FORWARD', `-o ${device} ${state} DNAT -j ACCEPT`, `${to} ct status dnat accept`],
@@ -85,76 +112,68 @@ export function hasMarkerOf(container: string, owner: string, saved: string): bo
   return saved.includes(commentOf(owner, markerOf(container)))
 }
 
-/** iptables shows no rule of a table in which nft has written one that it does not understand. */
-export function isNative(table: string, saved: string): boolean {
-  return saved.includes(`# Table \`${table}' is incompatible`)
-}
-
 /**
  * The input for `iptables-restore --noflush`; empty if nothing is to change. Docker and ufw keep
  * their rules there.
  * @param isMarked whether any container has rules of CNI plugins
  */
-export function iptablesChanges(openings: Openings, isMarked: boolean, saved: string): string {
-  const { owner, mapped = [] } = openings
-  const all = [...rulesOf(openings), ...(isMarked ? [...markers, ...mapped.map(markerOf)] : [])]
+export function iptablesChanges(
+  openings: Openings,
+  isMarked: boolean,
+  saved: string,
+  family: Family = 'ip',
+): string {
+  const { owner, mapped = [], policyBootId } = openings
+  const all = [
+    ...rulesOf(openings, family),
+    ...(isMarked ? [...markers, ...mapped.map(markerOf)] : []),
+    ...(policyBootId === undefined ? [] : [markerOfPolicy(policyBootId)]),
+  ]
   const wanted = new Map(all.map((rule) => [commentOf(owner, rule), rule]))
-  const changes = ['filter', 'nat'].map((table) => {
-    if (isNative(table, saved)) return ''
-    const section = new RegExp(`^\\*${table}\n(.*?)^COMMIT`, 'ms').exec(saved)?.[1] ?? ''
-    const present = section.split('\n').filter((line) => line.startsWith('-A '))
-    const forward = present.filter((line) => line.startsWith('-A FORWARD '))
-    const { misplaced, end } = placeIn(forward, owner, endOfIptables)
-    const removed = present.filter(
-      (line) => misplaced.includes(line) || isObsolete(line, owner, wanted),
-    )
-    const kept = present.filter((line) => !removed.includes(line))
-    const position = kept.filter((line) => forward.includes(line)).indexOf(end ?? '') + 1
+  const changes = ['filter', 'nat'].map((name) => {
+    if (isNative(name, saved)) return ''
+    const table = iptablesTable(name, saved, family)
+    const present = table.chains.flatMap(({ rules }) => rules)
+    const forward = table.chains.find(({ hook }) => hook === 'forward')
+    const { misplaced, end } = placeIn(forward, table, owner)
+    const isKept = (rule: PresentRule) =>
+      !misplaced.includes(rule) && !isObsolete(rule, owner, wanted)
+    const kept = present.filter(isKept)
     const places = {
       INPUT: '-I INPUT',
-      FORWARD: position === 0 ? '-A FORWARD' : `-I FORWARD ${position}`,
+      FORWARD:
+        forward && end
+          ? `-I FORWARD ${forward.rules.filter(isKept).indexOf(end) + 1}`
+          : '-A FORWARD',
       POSTROUTING: '-A POSTROUTING',
     }
     const added = [...wanted]
-      .filter(([, [chain]]) => tables[chain] === table)
-      .filter(([comment]) => !kept.some((line) => line.includes(comment)))
+      .filter(([, [chain]]) => tables[chain] === name)
+      .filter(([comment]) => !kept.some(({ text }) => text.includes(comment)))
       .map(([comment, [chain, text]]) => `${places[chain]} -m comment --comment ${comment} ${text}`)
-    const lines = [...removed.map((line) => line.replace('-A', '-D')), ...added]
-    return lines.length === 0 ? '' : `*${table}\n${lines.join('\n')}\nCOMMIT\n`
+    const removed = present.filter((rule) => !isKept(rule))
+    const lines = [...removed.map(({ text }) => text.replace('-A', '-D')), ...added]
+    return lines.length === 0 ? '' : `*${name}\n${lines.join('\n')}\nCOMMIT\n`
   })
   return changes.join('')
-}
-
-/** The rules with which a chain begins to refuse all that is left. ufw logs it first. */
-const endOfIptables = /^-A FORWARD -j (?:DROP|REJECT|ufw-after-logging-forward)\b/
-const endOfNftables =
-  /^\t\t(?:(?:counter packets \d+ bytes \d+|log(?: \w+ (?:"[^"]*"|\w+))*) )*(?:drop|reject)\b/
-/** Right before the end, such a rule only chooses how a protocol is refused. */
-const rejectsProtocol =
-  /^-A FORWARD -p \w+ (?:-m (?:tcp|udp) )?-j REJECT\b|^\t\t(?:meta l4proto|ip protocol) \w+ (?:counter packets \d+ bytes \d+ )?reject\b/
-
-function endOf(rules: readonly string[], endPattern: RegExp): string | undefined {
-  const foreign = rules.filter((rule) => !rule.includes('meseta_'))
-  let at = foreign.findIndex((rule) => endPattern.test(rule))
-  while (rejectsProtocol.test(foreign[at - 1] ?? '')) at--
-  return foreign[at]
 }
 
 /**
  * Our rules for forwarded packets belong after all others, which may have been loaded later, and
  * before the end of the chain.
  */
-function placeIn(rules: readonly string[], owner: string, endPattern: RegExp) {
-  const end = endOf(rules, endPattern)
+function placeIn(chain: Chain | undefined, table: Table, owner: string) {
+  const rules = chain?.rules ?? []
+  const end = chain && closingRule(chain, table)
   const live = end === undefined ? rules : rules.slice(0, rules.indexOf(end))
   // Other agents on the host want the same place.
-  const inPlace = live.slice(live.findLastIndex((rule) => !rule.includes('meseta_')) + 1)
-  const misplaced = rules.filter((rule) => rule.includes(`${owner}_`) && !inPlace.includes(rule))
-  return { misplaced, end }
+  const inPlace = live.slice(live.findLastIndex(({ text }) => !text.includes(OWN_PREFIX)) + 1)
+  const own = rules.filter(({ text }) => text.includes(`${owner}_`))
+  return { misplaced: own.filter((rule) => !inPlace.includes(rule)), end }
 }
 
-function isObsolete(line: string, owner: string, wanted: ReadonlyMap<string, Rule>): boolean {
-  const [comment] = new RegExp(`${owner}_\\w+`).exec(line) ?? []
+function isObsolete({ text }: PresentRule, owner: string, wanted: ReadonlyMap<string, Rule>) {
+  const [comment] = new RegExp(`${owner}_\\w+`).exec(text) ?? []
   return comment !== undefined && !wanted.has(comment)
 }
 
@@ -169,36 +188,51 @@ export function loopbackRules(table: string, bridges: readonly Bridge[]): string
   return rules.length === 0 ? removal : `${removal}table inet ${table} {\n${chain}\n}\n`
 }
 
-/** For the chains of nftables.conf that refuse by default: by their policy, or by a closing rule. */
-export async function openNftables(openings: Openings, chains: readonly Chain[], run: Run) {
-  const { owner } = openings
-  for (const { family, table, name, hook = '', policy } of chains) {
-    const isOfIptables =
-      family === 'ip' && table === 'filter' && name in tables && !openings.isFilterNative
-    if (table.startsWith('meseta_') || !['ip', 'inet'].includes(family)) continue
-    if (!['input', 'forward'].includes(hook) || isOfIptables || table === 'firewalld') continue
-    const listed = await run(['nft', '--handle', 'list', 'chain', family, table, name])
-    const present = listed.split('\n').filter((line) => /^\t\t.* # handle \d+$/.test(line))
-    const refuses = policy === 'drop' || endOf(present, endOfNftables) !== undefined
-    const own = rulesOf(openings).filter(
-      ([chain, , text]) => refuses && text && chain === hook.toUpperCase(),
+/**
+ * For the chains of nftables.conf that refuse by default: by their policy, or by a closing rule.
+ * @param native the families whose table `filter` only nft can read
+ */
+export async function openNftables(
+  openings: Openings,
+  chains: readonly ListedChain[],
+  native: ReadonlySet<string>,
+  run: Run,
+): Promise<void> {
+  const foreign = chains.filter(({ family, table, name, hook = '' }) => {
+    if (table.startsWith(OWN_PREFIX) || table === 'firewalld') return false
+    if (isOfIptables({ family, name: table }, name) && !native.has(family)) return false
+    return ['ip', 'ip6', 'inet'].includes(family) && ['input', 'forward'].includes(hook)
+  })
+  for (const [path, own] of Map.groupBy(foreign, ({ family, table }) => `${family} ${table}`)) {
+    const listed = await run(['nft', '--handle', '--terse', `list table ${path}`])
+    const changes = nftablesTables(listed).flatMap((table) =>
+      table.chains
+        .filter((chain) => own.some(({ name }) => name === chain.name))
+        .flatMap((chain) => nftablesChanges(openings, chain, table)),
     )
-    const wanted = new Map(own.map((rule) => [commentOf(owner, rule), rule]))
-    const { misplaced, end } = placeIn(hook === 'input' ? [] : present, owner, endOfNftables)
-    const place = `rule ${family} ${table} ${name}`
-    const handleOf = (line: string) => line.split(' ').at(-1)
-    const last = end === undefined ? `add ${place}` : `insert ${place} position ${handleOf(end)}`
-    const adding = hook === 'input' ? `insert ${place}` : last
-    const kept = present.filter(
-      (line) => !misplaced.includes(line) && !isObsolete(line, owner, wanted),
-    )
-    const added = [...wanted]
-      .filter(([comment]) => !kept.some((line) => line.includes(comment)))
-      .map(([comment, [, , text]]) => `${adding} ${text} comment "${comment}"\n`)
-    const removed = present
-      .filter((line) => !kept.includes(line))
-      .map((line) => `delete ${place} handle ${handleOf(line)}\n`)
-    const changes = [...added, ...removed].join('')
-    if (changes !== '') await run(['nft', '-f', '-'], changes)
+    if (changes.length > 0) await run(['nft', '-f', '-'], `${changes.join('\n')}\n`)
   }
+}
+
+function nftablesChanges(openings: Openings, chain: Chain, table: Table): string[] {
+  const { owner } = openings
+  const isInput = chain.hook === 'input'
+  const own = (refusesByDefault(chain, table) ? rulesOf(openings, table.family) : []).filter(
+    ([name, , text]) => text && name === chain.hook?.toUpperCase(),
+  )
+  const wanted = new Map(own.map((rule) => [commentOf(owner, rule), rule]))
+  const { misplaced, end } = placeIn(isInput ? undefined : chain, table, owner)
+  const place = `rule ${table.family} ${table.name} ${chain.name}`
+  const last = end === undefined ? `add ${place}` : `insert ${place} position ${end.handle}`
+  const adding = isInput ? `insert ${place}` : last
+  const kept = chain.rules.filter(
+    (rule) => !misplaced.includes(rule) && !isObsolete(rule, owner, wanted),
+  )
+  const added = [...wanted]
+    .filter(([comment]) => !kept.some(({ text }) => text.includes(comment)))
+    .map(([comment, [, , text]]) => `${adding} ${text} comment "${comment}"`)
+  const removed = chain.rules
+    .filter((rule) => !kept.includes(rule))
+    .map(({ handle }) => `delete ${place} handle ${handle}`)
+  return [...added, ...removed]
 }

@@ -1,13 +1,10 @@
-/** The table of nftables that keeps other machines away from private ports. Pure. */
+/** The table of nftables that keeps other machines away from private ports, and from the addresses of tasks. Pure. */
 import { isIpAddress } from '../../../src/base/input/ip-address.ts'
-import type { PrivatePort } from './needs.ts'
+import type { Bridge, PrivatePort } from './needs.ts'
 
 export interface Privacy {
   readonly ports: readonly PrivatePort[]
-  /** Whether to close the addresses behind the bridges even if no port is private. */
-  readonly isClosed?: boolean
-  /** The devices behind which tasks run. */
-  readonly bridges: readonly string[]
+  readonly bridges: readonly Bridge[]
   /** Addresses and networks that belong to the cluster. */
   readonly admitted: readonly string[]
 }
@@ -25,9 +22,11 @@ export function isNetwork(text: string): boolean {
  * It drops them, because a client then tries again, and a host that has just joined gets through.
  */
 export function privacyRules(table: string, privacy: Privacy): string {
-  const { ports, isClosed, bridges, admitted } = privacy
+  const { ports, admitted } = privacy
+  const bridges = privacy.bridges.map(({ device }) => device)
+  const closed = privacy.bridges.filter(({ isClosed }) => isClosed).map(({ device }) => device)
   const removal = `add table inet ${table}\ndelete table inet ${table}\n`
-  if (ports.length === 0 && !isClosed) return removal
+  if (ports.length + closed.length === 0) return removal
   const list = (all: readonly string[]) => `{ ${[...new Set(all)].sort().join(', ')} }`
   const quoted = (devices: readonly string[]) => list(devices.map((each) => `"${each}"`))
   const sources = (family: 'ip' | 'ip6') => {
@@ -41,7 +40,7 @@ export function privacyRules(table: string, privacy: Privacy): string {
   const numbers = list(ports.map(({ protocol, host_port }) => `${protocol} . ${host_port}`))
   const isNew = 'ct state != { established, related }'
   const mapped = `meta l4proto . th dport ${numbers} fib daddr type local ${isNew} goto check`
-  const direct = `oifname ${quoted(bridges)} ${isNew} ct status & dnat == 0 goto check`
+  const direct = `oifname ${quoted(closed)} ${isNew} ct status & dnat == 0 goto check`
   return `${removal}table inet ${table} {
   ${sources('ip')}
   ${sources('ip6')}
@@ -58,7 +57,7 @@ export function privacyRules(table: string, privacy: Privacy): string {
   }
   chain forward {
     type filter hook forward priority -10
-    ${bridges.length === 0 ? '' : `${direct} comment "a neighbour may route to a task's own address"`}
+    ${closed.length === 0 ? '' : `${direct} comment "a neighbour may route to a task's own address"`}
   }
 }
 `

@@ -53,6 +53,10 @@ export interface HostFirewall {
    * @param joined a container whose plugins have just made their rules
    */
   update(joined?: ContainerPaths): Promise<void>
+  /** The last update, when the agent ends. */
+  stop(): Promise<void>
+  /** Call it before a plugin turns on forwarding. Rejects if the host would then route for others. */
+  allowForwarding(families: ReadonlyArray<'ip' | 'ip6'>): Promise<void>
   /** As of the last update. */
   readonly hasPrivatePorts: boolean
   /** Lets these hosts reach private ports. */

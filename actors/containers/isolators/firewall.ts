@@ -4,7 +4,7 @@ import { type Bridge, inTurn, type Needs, needsFile } from '../firewall/needs.ts
 import { featureRefusal } from '../host/features.ts'
 import type { Isolator } from '../isolator.ts'
 import { writeText } from '../record.ts'
-import { type PluginCall, pluginCallsOf } from './network.ts'
+import { type PluginCall, pluginCallsOf, routesThroughHost } from './network.ts'
 
 interface FirewallConfig extends Pick<Needs, 'privatePorts' | 'plugins' | 'isClosed'> {
   readonly directory: string
@@ -48,10 +48,18 @@ export const firewall: Isolator<FirewallConfig> = {
 }
 
 function bridgeOf({ input, result }: PluginCall): Bridge[] {
-  if (input.type !== 'bridge' || !(input.isGateway || input.isDefaultGateway)) return []
-  const addresses = input.ipMasq ? (result.ips ?? []).map(({ address }) => address) : []
-  const masqueraded = addresses.filter((each) => !each.includes(':')).map(networkOf)
-  return [{ device: String(input.bridge ?? 'cni0'), masqueraded }]
+  if (!routesThroughHost(input)) return []
+  const addresses = (result.ips ?? []).map(({ address }) => address)
+  const ofIpv4 = addresses.filter((each) => !each.includes(':'))
+  const isClosed = Boolean(input.ipMasq)
+  const both = { isClosed, hasIpv6: addresses.length > ofIpv4.length }
+  if (input.type === 'bridge') {
+    const masqueraded = isClosed ? ofIpv4.map(networkOf) : []
+    return [{ device: String(input.bridge ?? 'cni0'), masqueraded, ...both }]
+  }
+  const onHost = (result.interfaces ?? []).filter(({ sandbox }) => !sandbox)
+  const [{ name: device } = {}] = onHost
+  return device === undefined ? [] : [{ device, masqueraded: [], ...both }]
 }
 
 /** `10.87.0.0/16` for `10.87.0.5/16`. */

@@ -7,6 +7,7 @@ import { basename } from 'node:path'
 import { err, ok } from '../../../protocol/result.ts'
 import type { NetworkInfo } from '../../../protocol/v1/container.ts'
 import { isIpAddress } from '../../../src/base/input/ip-address.ts'
+import type { Family } from '../../../src/firewall/iptables.ts'
 import type { Ports } from '../../../src/runtime/index.ts'
 import {
   documentIn,
@@ -54,9 +55,6 @@ const loopbackOnly = 'none'
 /** As in Docker, any user may listen on any port there. In a container, /proc/sys may be read-only. */
 const startScript = `ip link set lo up || exit
 { echo 0 > /proc/sys/net/ipv4/ip_unprivileged_port_start; } 2> /dev/null || true`
-/** A rule against it would also cut off the VPNs and virtual machines that start later. */
-const forwardingWarning =
-  'the network of a task has turned on net.ipv4.ip_forward, so this host routes between all its networks unless its firewall drops forwarded packets, as after "iptables -P FORWARD DROP"'
 
 export const natAdvice =
   'iptables cannot read the table "ip nat". In nftables.conf, rename that table and keep only your own rules in it. Then reload that file with "flush ruleset" at its top'
@@ -92,13 +90,11 @@ export const network: Isolator<NetworkIsolatorConfig> = {
     await runProgram(program, hostCommand('unshare', ...args), context)
     const infos: NetworkInfo[] = []
     const results: PluginResult[] = []
-    const wasForwarding = await isForwarding(ports)
     for (const [index, wanted] of config.wanted.entries()) {
       const result = await attach(index, wanted, config, context)
       infos.push(checkedInfo(wanted, result))
       results.push(result)
     }
-    if (!wasForwarding && (await isForwarding(ports))) ports.log.write('warn', forwardingWarning)
     await writeNameServers(results, run, ports)
     await writeText(disk, infosPath(run), JSON.stringify(infos))
     return launchInfoOf(run, infos, ports)
@@ -117,8 +113,17 @@ export const network: Isolator<NetworkIsolatorConfig> = {
   },
 }
 
-async function isForwarding(ports: Ports): Promise<boolean> {
-  return (await readText('/proc/sys/net/ipv4/ip_forward', ports)).trim() === '1'
+/** Whether the plugin makes the host the container's gateway, for which it turns on forwarding. */
+export function routesThroughHost({ type, isGateway, isDefaultGateway }: PluginConfig): boolean {
+  return type === 'ptp' || (type === 'bridge' && Boolean(isGateway || isDefaultGateway))
+}
+
+/** The families of the addresses that a plugin will give. Its settings name none with DHCP. */
+function familiesOf({ ipam = {} }: PluginConfig): Family[] {
+  const settings = JSON.stringify(ipam)
+  const hasIpv6 = /"[\da-f]*:[\da-f:]*\/\d+"/i.test(settings)
+  if (!hasIpv6) return ['ip']
+  return /"[\d.]+\/\d+"/.test(settings) ? ['ip', 'ip6'] : ['ip6']
 }
 
 /** Whether it was created completely. */
@@ -225,15 +230,19 @@ async function attach(
   index: number,
   wanted: NetworkInfo,
   config: NetworkIsolatorConfig,
-  context: ProgramContext,
+  context: IsolatorContext,
 ): Promise<PluginResult> {
-  const { run, ports } = context
+  const { run, ports, support } = context
   const { name = '', port_mappings = [] } = wanted
   const networkConfig = await networkNamed(name, config, ports.disk)
   if (port_mappings.length > 0 && !mapsPorts(networkConfig))
     throw new Error(
       `the network '${name}' leads no ports to tasks: none of its plugins has the capability portMappings, as portmap does`,
     )
+  const families = networkConfig.plugins.filter(routesThroughHost).flatMap(familiesOf)
+  await support.firewall?.allowForwarding(families).catch(({ message }: Error) => {
+    throw new Error(`cannot join a network without making this host a router: ${message}`)
+  })
   let result: PluginResult | undefined
   for (const [position, plugin] of networkConfig.plugins.entries()) {
     const file = `${padded(index)}-${padded(position)}.json`

@@ -4,6 +4,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import type { AgentState, Resource } from '../../../protocol/v1/index.ts'
 import { detectAddress } from '../../adapters/system/own-addresses.ts'
+import { type Family, iptablesProgram } from '../../firewall/iptables.ts'
+import { refusesByDefault } from '../../firewall/ruleset.ts'
 import { defaultPorts } from '../../resources/defaults.ts'
 import { inRanges, parseResources, portRanges } from '../../resources/index.ts'
 import { isLoopback } from '../../security/servers/server.ts'
@@ -11,14 +13,26 @@ import { knock } from '../checks/probes.ts'
 import type { Finding } from '../doctor/finding.ts'
 import { type Host, isRoot } from '../files/host.ts'
 import { configured } from '../files/programs.ts'
-import { denialsIn } from './denials.ts'
-import { type Firewall, firewallsIn, type PortRange, rangeText, ufwCommand } from './rules.ts'
+import { checkRouting } from './routing.ts'
+import {
+  blockedBy,
+  commandFor,
+  type Entry,
+  entriesIn,
+  nameOf,
+  type PortRange,
+  rangeText,
+  ufwCommand,
+} from './rules.ts'
+import type { Way } from './walk.ts'
 
 /** Long enough for a lost packet to be sent again, twice. */
 const CONNECT_MS = 4000
 const HOSTS_TRIED_MAX = 50
 
 type SilentAmong = (agents: readonly AgentState[]) => Promise<readonly AgentState[]>
+
+type Command = (ports: readonly PortRange[]) => string
 
 interface Need {
   /** Completes "so ...". */
@@ -62,26 +76,27 @@ export async function checkNetwork(
     Object.entries(networkInterfaces()).find(([, all]) =>
       all?.some((each) => each.address === address),
     ) ?? []
-  const rules = [
-    outputOf('iptables-save', '-t', 'filter'),
-    outputOf('nft', '--terse', 'list', 'ruleset'),
-  ] as const
-  const firewalls = firewallsIn(...rules, device)
-  const denials = denialsIn(...rules, { device, peers })
-  const findings = needs.flatMap((need) => {
-    const denied = denials.flatMap((each) => checkFirewall(each, need))
-    // The command for a rule may open the default too.
-    return denied.length > 0 ? denied : firewalls.flatMap((each) => checkFirewall(each, need))
-  })
+  const way = { device, peers }
+  const nftables = outputOf('nft', 'list', 'ruleset')
+  const entriesOf = (family: Family) =>
+    entriesIn(outputOf(`${iptablesProgram[family]}-save`, '-t', 'filter'), nftables, family)
+  const ofIpv4 = entriesOf('ip')
+  const entries = address?.includes(':') ? entriesOf('ip6') : ofIpv4
+  const inputs = entries.filter(({ chain }) => chain.hook === 'input')
+  const findings = needs.flatMap((need) => inputs.flatMap((each) => checkEntry(each, need, way)))
+  const firewalls = inputs.filter(({ table, chain }) => refusesByDefault(chain, table))
   // Only root can read the rules.
   const isChecked = isRoot() && needs.some(({ ports }) => ports.length > 0)
-  const name =
-    firewalls[0] === undefined ? '' : ` (${firewalls.map((each) => each.name).join(', ')})`
+  const name = firewalls.length === 0 ? '' : ` (${[...new Set(firewalls.map(nameOf))].join(', ')})`
   const what = `the firewall${name} admits the ports of this host`
   if (isChecked && findings.length === 0) findings.push({ check: 'firewall', level: 'ok', what })
+  if (isRoot()) findings.push(...checkRouting(ofIpv4))
   // A machine outside the cluster need not reach its tasks.
   const isMember = server !== undefined || (here ?? []).length > 0
-  return [...findings, ...(isMember ? await checkAgents(others, silentAmong, firewalls[0]) : [])]
+  // The hosts of a cluster tend to be alike.
+  const [own] = firewalls
+  const command: Command = (ports) => (own ? commandFor(own, ports, way) : ufwCommand(ports))
+  return [...findings, ...(isMember ? await checkAgents(others, silentAmong, command) : [])]
 }
 
 /** The ports of this host's agent, by its settings. None if it runs no agent. */
@@ -95,21 +110,18 @@ function configuredResources(host: Host): Array<readonly Resource[]> {
   return [ports.length > 0 ? ports : [defaultPorts]]
 }
 
-function checkFirewall(firewall: Firewall, { consequence, ports }: Need): Finding[] {
-  const closed = ports
-    .filter((each) => !firewall.admits(each))
-    .flatMap((each) => firewall.closedOf?.(each) ?? each)
-  if (closed.length === 0) return []
-  const listed = closed.map((each) => `${rangeText(each)}/${each.protocol}`).join(', ')
-  const what = `the firewall (${firewall.name}) blocks ${listed}, so ${consequence}`
-  return [{ check: 'firewall', level: 'warn', what, next: firewall.command(closed) }]
+function checkEntry(entry: Entry, { consequence, ports }: Need, way: Way): Finding[] {
+  return blockedBy(entry, ports, way).map(({ by, ports: closed, command }) => {
+    const listed = closed.map((each) => `${rangeText(each)}/${each.protocol}`).join(', ')
+    const what = `the firewall (${by}) blocks ${listed}, so ${consequence}`
+    return { check: 'firewall', level: 'warn', what, next: command }
+  })
 }
 
-/** @param firewall this host's, since the hosts of a cluster tend to be alike */
 async function checkAgents(
   agents: readonly AgentState[],
   silentAmong: SilentAmong,
-  firewall?: Firewall,
+  commandToOpen: Command,
 ): Promise<Finding[]> {
   const tried = agents
     .filter((agent) => agent.active && !isLoopback(agent.agent_info.ip ?? '127.0.0.1'))
@@ -140,7 +152,7 @@ async function checkAgents(
   const blocked = unreached.filter((agent) => !silent.includes(agent))
   if (blocked[0] === undefined) return ofSilent
   const hosts = hostsOf(blocked)
-  const command = (firewall?.command ?? ufwCommand)(portsOf(blocked[0].total_resources))
+  const command = commandToOpen(portsOf(blocked[0].total_resources))
   const what = `a firewall blocks the ports of tasks on ${hosts}, so names and routes time out`
   const next = `Run "meseta doctor" there for the command, such as: ${command}`
   return [...ofSilent, { check: 'agent-ports', level: 'bad', what, next }]

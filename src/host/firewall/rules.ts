@@ -1,4 +1,8 @@
-/** Reads which ports the firewalls of a host admit, and says how to open others. Pure. */
+/** Finds the ports that the firewalls of a host block, and says how to open them. Pure. */
+import { type Family, iptablesProgram, iptablesTable, isNative } from '../../firewall/iptables.ts'
+import { isOfIptables, nftablesTables } from '../../firewall/nftables.ts'
+import type { Chain, Table } from '../../firewall/ruleset.ts'
+import { appliesTo, namesPorts, type Outcome, spansOf, type Way, walk } from './walk.ts'
 
 export interface PortRange {
   readonly protocol: 'tcp' | 'udp'
@@ -6,154 +10,129 @@ export interface PortRange {
   readonly last: number
 }
 
-/** One that drops what no rule admits. */
-export interface Firewall {
-  readonly name: string
-  admits(ports: PortRange): boolean
-  /** The ports in the range that it blocks. Absent if it cannot tell them apart. */
-  closedOf?(ports: PortRange): PortRange[]
-  command(ports: readonly PortRange[]): string
+/** A chain that the kernel calls. A packet must pass each of them. */
+export interface Entry {
+  readonly table: Table
+  readonly chain: Chain
 }
 
-/** A rule that accepts packets, from anybody or from some. */
-export interface Opening {
-  /** Absent: all. */
-  readonly protocol?: string | undefined
-  readonly ports: string
+export interface Blocked {
+  /** The name of the firewall, or its rule if that is about these ports. */
+  readonly by: string
+  readonly ports: readonly PortRange[]
+  /** Opens them. */
+  readonly command: string
 }
-
-const ALL_PORTS = '0-65535'
-/** Rules about these devices and addresses admit no other host. */
-const local = /"?\b(?:lo|meseta0|docker0|virbr\d+)\b"?|\b(?:127|10\.87)\.|::1\b/
 
 export function rangeText({ first, last }: PortRange, dash = '-'): string {
   return first === last ? String(first) : `${first}${dash}${last}`
 }
 
-export function ufwCommand(ports: readonly PortRange[]): string {
-  return ports.map((each) => `ufw allow ${rangeText(each, ':')}/${each.protocol}`).join(' && ')
-}
-
-export function iptablesCommand(ports: readonly PortRange[]): string {
-  const rule = (each: PortRange) =>
-    `iptables -I INPUT -p ${each.protocol} --dport ${rangeText(each, ':')} -j ACCEPT`
-  return ports.map(rule).join(' && ')
-}
-
-/** @param chain with its family and its table */
-export function nftablesCommand(chain: string): Firewall['command'] {
-  const rule = (each: PortRange) =>
-    `nft insert rule ${chain} ${each.protocol} dport ${rangeText(each)} accept`
-  return (ports) => `${ports.map(rule).join(' && ')}  # and add the same to /etc/nftables.conf`
-}
-
 /**
- * @param iptables the output of `iptables-save -t filter`
+ * @param iptables the output of `iptables-save -t filter`, for this family
  * @param nftables the output of `nft list ruleset`
- * @param device through which other hosts reach this one
  */
-export function firewallsIn(iptables: string, nftables: string, device = ''): Firewall[] {
-  const tables = [...nftables.matchAll(/^table (\w+) (\S+) \{.*?^\}/gms)]
-  const isNative = iptables.includes("' is incompatible")
-  return [...ofIptables(iptables), ...tables.flatMap((each) => ofNftables(each, device, isNative))]
+export function entriesIn(iptables: string, nftables: string, family: Family = 'ip'): Entry[] {
+  const tables = [iptablesTable('filter', iptables, family), ...nftablesTables(nftables)]
+  const isListedTwice = ({ table, chain }: Entry) =>
+    table.tool === 'nftables' && isOfIptables(table, chain.name) && !isNative('filter', iptables)
+  return tables
+    .filter((table) => [family, 'inet'].includes(table.family))
+    .flatMap((table) => table.chains.map((chain) => ({ table, chain })))
+    .filter((entry) => entry.chain.hook !== undefined && !isListedTwice(entry))
 }
 
-function ofIptables(text: string): Firewall[] {
-  if (!/^:INPUT DROP|^-A (?:INPUT|ufw-reject-input) -j (?:DROP|REJECT)/m.test(text)) return []
-  const openings = iptablesOpenings(text)
-  if (/^-A INPUT -j ufw-/m.test(text)) return [firewall('ufw', openings, ufwCommand)]
-  return [firewall('iptables', openings, iptablesCommand)]
+export function nameOf({ table, chain }: Entry): string {
+  if (table.name === 'firewalld') return 'firewalld'
+  const isUfw = chain.rules.some(({ text }) => /^-A INPUT -j ufw6?-/.test(text))
+  return isUfw ? 'ufw' : table.tool
 }
 
-export function iptablesOpenings(text: string): Opening[] {
-  const accepting = text.matchAll(
-    /^-A (?!\S*(?:output|forward|docker|limit))\S+(.*) -j \S*accept$/gim,
-  )
-  return [...accepting].flatMap(([, whole = '']): Opening[] => {
-    const rule = whole.replace(/ -m comment --comment (?:"[^"]*"|\S+)/, '')
-    const isForAll = /^(?: -[sdip] \S+)*$/.test(rule)
-    const ports = /--dports? (\S+)/.exec(rule)?.[1] ?? (isForAll ? ALL_PORTS : undefined)
-    const protocol = / -p (\S+)/.exec(rule)?.[1]
-    return ports === undefined || local.test(rule) ? [] : [{ protocol, ports }]
+export function blockedBy(entry: Entry, ranges: readonly PortRange[], way: Way): Blocked[] {
+  const { table, chain } = entry
+  const refused = ranges
+    .flatMap((range) => partsOf(range, table))
+    .map((part) => ({ part, outcome: walk(chain, table, { ...way, ...part, port: part.first }) }))
+    .filter(({ outcome }) =>
+      outcome.type === 'undecided' ? chain.policy === 'drop' : outcome.type === 'refused',
+    )
+  const causeOf = ({ outcome }: { readonly outcome: Outcome }) =>
+    outcome.type === 'refused' && namesPorts(outcome.rule)
+      ? `its rule "${outcome.rule.text}"`
+      : nameOf(entry)
+  return [...Map.groupBy(refused, causeOf)].map(([by, all]) => {
+    const ports = joined(all.map(({ part }) => part))
+    return { by, ports, command: commandFor(entry, ports, way, all[0]?.outcome) }
   })
 }
 
-/** @param isNative whether only nft can read the table `ip filter` */
-function ofNftables(
-  [text, family, table]: RegExpMatchArray,
-  device: string,
-  isNative: boolean,
-): Firewall[] {
-  if (!['ip', 'inet'].includes(family ?? '')) return []
-  if (table === 'firewalld') return [ofFirewalld(text, device)]
-  const [, chain] = /chain (\S+) \{\s+type filter hook input [^\n]*policy drop/.exec(text) ?? []
-  // A chain of iptables has this name.
-  if (
-    chain === undefined ||
-    (family === 'ip' && table === 'filter' && chain === 'INPUT' && !isNative)
-  )
-    return []
-  const command = nftablesCommand(`${family} ${table} ${chain}`)
-  const inbound = text.replaceAll(/^\tchain \S+ \{\s+type \w+ hook (?!input).*?^\t\}/gms, '')
-  return [firewall('nftables', openingsIn(inbound), command)]
-}
-
-/** A packet belongs to the zone of its source, its device, or the default zone, in that order. */
-function ofFirewalld(text: string, device: string): Firewall {
-  const chains = (name: string) =>
-    text.match(new RegExp(`^\\tchain ${name} \\{$.*?^\\t\\}`, 'gms'))?.join('\n') ?? ''
-  const choices = [
-    ...chains('filter_INPUT_\\w+').matchAll(/^\t\t(.*)(?:goto|jump) filter_IN_(?!policy_)(\S+)$/gm),
-  ]
-  const isOfDevice = (condition: string) => {
-    const [, name, wildcard] = /^iifname "([^"*]*)(\*?)" $/.exec(condition) ?? []
-    return name !== undefined && (wildcard ? device.startsWith(name) : device === name)
+/** @param outcome what has refused them */
+export function commandFor(
+  entry: Entry,
+  ports: readonly PortRange[],
+  way: Way,
+  outcome?: Outcome,
+): string {
+  const { table, chain } = entry
+  const each = (line: (range: PortRange) => string) => ports.map(line).join(' && ')
+  const name = nameOf(entry)
+  if (name === 'firewalld') {
+    const options = ports.map((range) => `--add-port=${rangeText(range)}/${range.protocol}`)
+    return `firewall-cmd --permanent${zoneOption(table, way)} ${options.join(' ')} && firewall-cmd --reload`
   }
-  const own = choices.find(([, condition = '']) => condition === '' || isOfDevice(condition))
-  const ofSources = choices.filter(([rule]) => rule.includes('saddr') && !local.test(rule))
-  const rules = [...(own ? [own] : []), ...ofSources].map(([, , zone]) =>
-    zone === 'trusted' ? '\t\taccept' : chains(`filter_IN_${zone}(?:_pre|_allow|_post)?`),
+  if (name === 'nftables') {
+    const insert = `nft insert rule ${table.family} ${table.name} ${chain.name}`
+    const lines = each((range) => `${insert} ${range.protocol} dport ${rangeText(range)} accept`)
+    return `${lines}  # and add the same to /etc/nftables.conf`
+  }
+  const refusing = outcome?.type === 'refused' ? outcome.chain.name : 'ufw'
+  // ufw skips a rule that it has, wherever that is. Only a plain "allow" replaces a denial of the same ports.
+  if (/^ufw6?-user-input$/.test(refusing))
+    return ['ufw delete', 'ufw prepend', 'ufw'].map((verb) => ufwCommand(ports, verb)).join(' && ')
+  if (name === 'ufw' && refusing.startsWith('ufw')) return ufwCommand(ports)
+  const insert = `${iptablesProgram[table.family as Family]} -I INPUT`
+  return each(
+    (range) => `${insert} -p ${range.protocol} --dport ${rangeText(range, ':')} -j ACCEPT`,
   )
-  // Without it, firewall-cmd suggests the zone of the tasks' bridge.
-  const zone = own ? ` --zone=${own[2]}` : ''
-  const option = (each: PortRange) => `--add-port=${rangeText(each)}/${each.protocol}`
-  const command = (ports: readonly PortRange[]) =>
-    `firewall-cmd --permanent${zone} ${ports.map(option).join(' ')} && firewall-cmd --reload`
-  return firewall('firewalld', openingsIn(rules.join('\n')), command)
 }
 
-export function openingsIn(rules: string): Opening[] {
-  return [...rules.matchAll(/^\t\t(.*)\baccept(?: comment .*)?$/gm)].flatMap(([, whole = '']) => {
-    if (local.test(whole)) return []
-    const [, protocol, ports] = /(?:(tcp|udp)|th) dport (\{.*?\}|\S+)/.exec(whole) ?? []
-    // The elements of a named set are not looked up.
-    if (ports !== undefined) return { protocol, ports: ports.startsWith('@') ? ALL_PORTS : ports }
-    const rest = whole.replaceAll(/(?:ip6? saddr|iif(?:name)?) (?:\{.*?\}|\S+)|counter.*/g, '')
-    return rest.trim() === '' ? { ports: ALL_PORTS } : []
-  })
+export function ufwCommand(ports: readonly PortRange[], verb = 'ufw'): string {
+  return ports.map((each) => `${verb} allow ${rangeText(each, ':')}/${each.protocol}`).join(' && ')
 }
 
-/** The first and the last port of each, in order. */
-export function rangesOf(
-  openings: readonly Opening[],
-  protocol: string,
-): Array<readonly [number, number]> {
-  return openings
-    .filter((each) => (each.protocol ?? protocol) === protocol)
-    .flatMap(({ ports }) => [...ports.matchAll(/(\d+)(?:[-:](\d+))?/g)])
-    .map(([, from, to = from]) => [Number(from), Number(to)] as const)
-    .sort(([a], [b]) => a - b)
+/** The zone of the device, or the default one. Without it, firewall-cmd suggests the zone of the tasks' bridge. */
+function zoneOption({ chains }: Table, { device }: Way): string {
+  const packet = { device, peers: [], protocol: 'tcp', port: 0 }
+  const [zone] = chains
+    .filter(({ name }) => name.startsWith('filter_INPUT_'))
+    .flatMap(({ rules }) => rules)
+    .filter((rule) => appliesTo(rule, packet) === 'yes')
+    .flatMap(({ text }) => /(?<=(?:goto|jump) filter_IN_)(?!policy_)\S+$/.exec(text) ?? [])
+  return zone === undefined ? '' : ` --zone=${zone}`
 }
 
-export function firewall(
-  name: string,
-  openings: readonly Opening[],
-  command: Firewall['command'],
-): Firewall {
-  const admits = ({ protocol, first, last }: PortRange) =>
-    rangesOf(openings, protocol).reduce(
-      (next, [from, to]) => (from <= next ? Math.max(next, to + 1) : next),
-      first,
-    ) > last
-  return { name, admits, command }
+/** Splits a range so that no rule tells the ports of one part apart. */
+function partsOf({ protocol, first, last }: PortRange, { chains }: Table): PortRange[] {
+  const edges = chains
+    .flatMap(({ rules }) => rules.flatMap(({ conditions }) => conditions))
+    .flatMap((condition) => (condition.on === 'port' ? spansOf(condition) : []))
+    .flatMap(([from, to]) => [from, to + 1])
+    .filter((port) => first < port && port <= last)
+  const starts = [...new Set([first, ...edges])].sort((a, b) => a - b)
+  return starts.map((start, index) => ({
+    protocol,
+    first: start,
+    last: (starts[index + 1] ?? last + 1) - 1,
+  }))
+}
+
+function joined(parts: readonly PortRange[]): PortRange[] {
+  const ranges: PortRange[] = []
+  for (const part of parts) {
+    const before = ranges.at(-1)
+    const follows = before?.protocol === part.protocol && before.last + 1 === part.first
+    if (follows) ranges[ranges.length - 1] = { ...before, last: part.last }
+    else ranges.push(part)
+  }
+  return ranges
 }
