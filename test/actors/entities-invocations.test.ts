@@ -19,14 +19,14 @@ const logOf = (e) =>
     .log.lines.map((line) => line.message)
     .join('\n')
 
-function caller(call, { onDone, ...options } = {}) {
+function caller(call, { onDone, onError, ...options } = {}) {
   const machine = setup({ actors: { call: fromPromise(call) } }).createMachine({
     context: ({ input }) => ({ id: input.id }),
     initial: 'idle',
     states: {
       idle: { on: { CALL: 'calling' } },
       calling: {
-        invoke: { id: 'hook', src: 'call', input: ({ context }) => context.id, onDone },
+        invoke: { id: 'hook', src: 'call', input: ({ context }) => context.id, onDone, onError },
         on: {
           LEAVE: 'idle',
           READ: { actions: ({ self }) => self.getSnapshot().children.hook.getSnapshot().output },
@@ -88,6 +88,25 @@ test('attemptsMax counts failures through a crash, until an operator retries', a
   await e.w.run(e.repairs.retry(await e.stuck()))
   await e.w.advance(30_000)
   assert.is(calls, 6)
+  await e.w.stop()
+})
+
+test('onError gets the last failure of attemptsMax, and at once one that its guard selects', async () => {
+  const calls = { declined: 0, down: 0 }
+  const call = ({ input }) => Promise.reject(new Error(`${input} ${++calls[input]}`))
+  const leave = { target: 'idle', actions: assign({ error: ({ event }) => event.error.message }) }
+  const onError = [{ ...leave, guard: ({ event }) => /declined/.test(event.error.message) }, leave]
+  const e = await entityWorld([caller(call, { onError, invokes: { call: { attemptsMax: 3 } } })])
+  const errorOf = async (id) => {
+    await e.ask(id, Call)
+    await e.w.advance(30_000)
+    const { state, failing_invocations = [] } = await e.outcome(e.get(id).inspect())
+    assert.equal([state.value, failing_invocations], ['idle', []])
+    return state.context.error
+  }
+  assert.is(await errorOf('declined'), 'declined 1')
+  assert.is(await errorOf('down'), 'down 3')
+  assert.is(await errorOf('down'), 'down 6')
   await e.w.stop()
 })
 

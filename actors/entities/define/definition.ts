@@ -200,7 +200,10 @@ type ContextOf<Machine extends MachineLike> =
 
 /** The limits of one promise, callback or observable of a machine. Each is unlimited by default. */
 export interface InvokeLimits {
-  /** The promise is given up after this many failures that the machine has not handled. */
+  /**
+   * After this many failures, `onError` gets the last one. Without `onError`, the promise is given
+   * up. An `onError` with a guard takes the errors that it selects at once.
+   */
   readonly attemptsMax?: number
   /**
    * Each node runs at most this many at once, for all entities of the type. With 20 on three nodes,

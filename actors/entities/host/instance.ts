@@ -305,7 +305,7 @@ export class Instance {
     const cause: Cause = { kind: 'promise', event, error: heard.isResult ? error : undefined }
     try {
       const turn = this.begin()
-      this.#machine.hear(turn, heard)
+      this.#machine.hear(turn, heard, invocations.hasAttemptsLeft(heard.run))
       this.#finish(turn, change, cause)
     } catch (error) {
       this.#failureOf(error, heard.event.type)

@@ -142,6 +142,12 @@ export class Invocations {
     this.#restored = undefined
   }
 
+  /** Whether the run has an `attemptsMax` that allows another attempt after the present one. */
+  hasAttemptsLeft(key: string): boolean {
+    const run = this.#runs.get(key)
+    return run?.actor !== undefined && run.failures + 1 < (run.limits?.attemptsMax ?? 0)
+  }
+
   /**
    * Aborts the attempt of an invocation whose event no turn could take. The run then pauses, or is
    * given up, and waits for an operator: with an `attemptsMax` of 3, at its third failure. Returns

@@ -10,7 +10,7 @@
  * A message is a *request* if a caller waits for its answer. A message from another entity is
  * *mail*.
  */
-import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate'
+import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
 import { CREATE } from '../../../protocol/entities.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { type Admission, admissionOf } from '../../../src/runtime/actor/accepted.ts'
@@ -199,8 +199,12 @@ export class MachineLogic implements Logic {
   }
 
   /** The turn of something that an invocation has sent, such as the result of a promise. */
-  hear(turn: Turn, heard: InvocationEvent): void {
+  hear(turn: Turn, heard: InvocationEvent, hasAttemptsLeft: boolean): void {
     const tree = this.restore(turn)
+    const { event } = heard
+    const mayRetry = hasAttemptsLeft && heard.isResult && 'error' in event
+    if (mayRetry && !hasGuardFor(tree.members.get(heard.to)?.parent.getSnapshot(), event))
+      throw event.error
     tree.find(heard.to)?.send(imported(tree, heard))
     saveTree(tree)
   }
@@ -263,6 +267,12 @@ export function machineProblem(logic: unknown, invokes: Invokes = {}): string | 
       return `invokes.${name} takes attemptsMax and runningMax, each 1, 2, 3, ..., and attemptsPerSecondMax, a number above 0`
   }
   return undefined
+}
+
+/** Whether a transition with a guard takes the event. Its author has singled out that error. */
+function hasGuardFor(snapshot: AnyMachineSnapshot | undefined, event: AnyEventObject): boolean {
+  const transitions = snapshot?.machine?.getTransitionData(snapshot, event) ?? []
+  return transitions.some(({ guard }: { guard?: unknown }) => guard !== undefined)
 }
 
 /**
