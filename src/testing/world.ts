@@ -1,6 +1,7 @@
 /**
- * A world: nodes with in-memory ports that share a virtual clock and an in-memory broker. It never
- * waits for real time, and its seed determines all randomness, so a test always runs the same way.
+ * A world: nodes with in-memory ports that share a virtual clock and an in-memory broker. Its seed
+ * determines all randomness, so a test always runs the same way. It waits for real time only while
+ * an actor's own promise does real work.
  *
  * @example
  * const w = world()
@@ -24,6 +25,7 @@ import {
   memoryBroker,
 } from '../adapters/memory/memory-broker.ts'
 import type { LogLine } from '../adapters/memory/memory-log.ts'
+import { realWork } from '../adapters/memory/real-work.ts'
 import { defined } from '../base/defined.ts'
 import type { Behaviour, Context, Outcome } from '../runtime/index.ts'
 import { type Node, type NodeOptions, type Pid, pid, startNode } from '../runtime/index.ts'
@@ -99,7 +101,10 @@ export interface World {
 
 export function world(options: WorldOptions = {}): World {
   const seed = options.seed ?? 1
-  const clock = virtualClock({ skipsIdleTime: options.skipsIdleTime ?? true })
+  const clock = virtualClock({
+    skipsIdleTime: options.skipsIdleTime ?? true,
+    realWork,
+  })
   const broker = memoryBroker({ ...options.broker, clock })
   const hosts = new Map<string, MemoryPorts>()
   const running = new Set<Node>()

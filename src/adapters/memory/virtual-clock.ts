@@ -3,14 +3,15 @@
  * order. It is XState-compatible: pass it to `createActor(…, {clock})`.
  *
  * After each timer and each deferred turn all microtasks run, however long a chain of promises is,
- * and Node checks for unhandled rejections. Work that waits for real I/O is not awaited, so use
- * in-memory ports with this clock.
+ * and Node checks for unhandled rejections. Real I/O and real timers are awaited only with the
+ * option `realWork`.
  */
 
 import { inOrder } from '../../base/in-order.ts'
 import { Ring } from '../../runtime/actor/ring.ts'
 import type { Clock } from '../../runtime/ports.ts'
 import { EventHeap, type TimedEvent } from './event-heap.ts'
+import type { RealWork } from './real-work.ts'
 
 export interface VirtualClock extends Clock {
   /**
@@ -42,6 +43,8 @@ export interface VirtualClockOptions {
   readonly startMs?: number
   /** Skips long spans in which only timers with `upkeep` would fire. Default false. */
   readonly skipsIdleTime?: boolean
+  /** Time stands still while real work is pending that began while the clock ran. */
+  readonly realWork?: RealWork
 }
 
 const turnsMax = 1_000_000
@@ -61,7 +64,8 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
   let turns = 0
   /** After this many turns it is considered endless. */
   let turnsLimit = 0
-  const untilDone = drainer()
+  const { realWork } = options
+  const untilDone = drainer(realWork)
   const skipping = { isPlanned: false, totalMs: 0 }
   let quietSince = 0
 
@@ -82,6 +86,11 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
     if (!isUpkeep) quietSince = time
     turnsLimit = ++turns + turnsMax
     event.run()
+  }
+
+  /** What is due now still runs, because the real work may depend on it. */
+  function mustWait(): boolean {
+    return realWork !== undefined && timers.peek()?.time !== time && realWork.isPending()
   }
 
   function skipIdleTime(target: number): void {
@@ -109,6 +118,7 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
     const target = time + ms
     await untilDone(() => {
       if (runDeferred()) return false
+      if (target > time && mustWait()) return 'later'
       skipIdleTime(target)
       const next = timers.peek()
       if (next === undefined || next.time > target) return true
@@ -128,6 +138,7 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
     await untilDone(() => {
       if (runDeferred()) return false
       if (condition()) return true
+      if (mustWait()) return 'later'
       if (maySkip) skipIdleTime(limit)
       const next = timers.peek()
       if (next === undefined || next.time > limit) {
@@ -177,6 +188,9 @@ export function virtualClock(options: VirtualClockOptions = {}): VirtualClock {
   }
 }
 
+/** Returns whether it was the last one, or `later` if it waits for real work. */
+type Step = () => boolean | 'later'
+
 /** Number of immediates that are requested at a time. */
 const batchSize = 64
 
@@ -186,30 +200,39 @@ const batchSize = 64
  * event loop, whose own overhead then occurs only once a batch. There is no promise for each step,
  * because there are millions.
  */
-function drainer(): (step: () => boolean) => Promise<void> {
+function drainer(realWork?: RealWork): (step: Step) => Promise<void> {
   let left = 0
   let proceed: (() => void) | undefined
   const next = () => {
     left--
+    realWork?.enter()
     proceed?.()
   }
   const request = () => {
     if (left > 0) return
     left = batchSize
     for (let i = 0; i < batchSize; i++) setImmediate(next)
+    if (realWork !== undefined) setImmediate(realWork.leave)
   }
-  return (step) =>
-    new Promise((resolve, reject) => {
-      proceed = () => {
+  const drain = (step: Step) =>
+    new Promise<void>((resolve, reject) => {
+      const run = () => {
         try {
-          if (!step()) return request()
+          const outcome = step()
+          if (outcome === false) return request()
           proceed = undefined
-          resolve()
+          if (outcome === 'later') realWork?.pause(begin)
+          else resolve()
         } catch (error) {
           proceed = undefined
           reject(error)
         }
       }
-      request()
+      const begin = () => {
+        proceed = run
+        request()
+      }
+      begin()
     })
+  return realWork === undefined ? drain : (step) => realWork.watch(() => drain(step))
 }
