@@ -5,7 +5,7 @@ import { natsTransport } from '../adapters/nats/nats.ts'
 import { importFile } from '../bundled.ts'
 import type { Ports } from '../runtime/index.ts'
 import { entitiesModule } from './hosts.ts'
-import { type Figures, type Load, measure, warmUp } from './measure.ts'
+import { type Figures, type Load, measure, warmUpUntilSteady } from './measure.ts'
 import { clear, type Testbed } from './testbed.ts'
 
 export interface EntitiesCase {
@@ -47,11 +47,11 @@ export async function measureEntities(
   const load = keepPutting(put, given, testbed.fail)
   try {
     // Each turn writes the whole history, so only a full one shows its cost.
-    await warmUp(
+    await warmUpUntilSteady(
       testbed,
       load,
       given.entities * (history ?? 1) + 4 * given.in_flight,
-      Math.min(durationMs * 1.5, 15_000),
+      Math.min(durationMs, 10_000),
     )
     return { ...given, ...(await measure(testbed, load, durationMs)) }
   } finally {

@@ -93,6 +93,33 @@ export async function warmUp(
   await watch(testbed, 'warming up', load, ms, () => load.latenciesMs?.splice(0))
 }
 
+/** A rate is steady once so many windows in a row beat the best before them by less than 5 %. */
+const steadyWindows = 2
+const warmUpWindowsMax = 10
+
+/** Whether the rates of consecutive windows have stopped rising. */
+export function isSteady(rates: readonly number[]): boolean {
+  const rises = (rate: number, at: number) => rate >= 1.05 * Math.max(0, ...rates.slice(0, at))
+  return rates.length > steadyWindows && !rates.map(rises).slice(-steadyWindows).includes(true)
+}
+
+/** The same as `warmUp`, for a load whose processes need longer the slower the machine is. */
+export async function warmUpUntilSteady(
+  testbed: Testbed,
+  load: Load,
+  least: number,
+  windowMs: number,
+): Promise<void> {
+  await reach(testbed, 'starting the load', load.count, least)
+  const rates: number[] = []
+  while (!isSteady(rates) && rates.length < warmUpWindowsMax) {
+    const [fromMs, from] = [performance.now(), load.count()]
+    const step = `warming up until the rate is steady (${rates.length + 1})`
+    await watch(testbed, step, load, windowMs, () => load.latenciesMs?.splice(0))
+    rates.push((load.count() - from) / (performance.now() - fromMs))
+  }
+}
+
 export async function measure(
   testbed: Testbed,
   load: Load,

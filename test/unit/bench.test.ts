@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { encode } from '../../protocol/codec.ts'
 import { AnswerSampler } from '../../src/bench/answer-times.ts'
 import { frameIn } from '../../src/bench/faults/relay.ts'
+import { isSteady } from '../../src/bench/measure.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('bench')
@@ -106,6 +107,13 @@ test('only the answer to the sampled offer counts, and a silent framework is lef
   assert.is(sampler.figures().answer_ms?.samples, 1)
   assert.is(listeners.size, 0)
   sampler.stop()
+})
+
+test('a warm-up lasts until two windows in a row have not beaten the best rate', () => {
+  assert.not.ok(isSteady([100, 100]))
+  assert.not.ok(isSteady([100, 200, 205]))
+  assert.not.ok(isSteady([100, 100, 120]))
+  assert.ok(isSteady([100, 200, 150, 205]))
 })
 
 test.run()

@@ -21,6 +21,7 @@ import {
   entitiesSettings,
   offersSettings,
 } from '../../../src/cli/commands/bench/settings.ts'
+import { version } from '../../../src/version.ts'
 import { meseta } from '../../support/meseta.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
@@ -135,6 +136,7 @@ test('the report names what differs, and says where the interval is the limit', 
     renderReport(report, screen),
     `Benchmark of offers: 1 framework, NATS, interval 10 ms
 All parts ran on h1.
+Meseta ${version}.
 
 Rate, median of 3 runs
               PER SECOND          ALL RUNS  SPREAD  BARE NATS  RATIO
@@ -142,9 +144,9 @@ Rate, median of 3 runs
 1,000 agents      50,000  40,000 to 55,000     ±5%    100,000    50%
 
 Latency from a decline to the next offer of that agent, ms
-              P50   P90  P99    MAX
-100 agents     10  12.3   20  1,500
-1,000 agents   10  12.3   20  1,500
+              P50   P90  P99    MAX  SAMPLES
+100 agents     10  12.3   20  1,500        9
+1,000 agents   10  12.3   20  1,500        9
 
 CPU time for each offer, and share of a core
                   MASTER
@@ -185,7 +187,12 @@ test('our fastest bar fills the chart, which has the warnings of the terminal', 
   assert.equal(chart.match(/(?<=<rect class="(?:bar|reference)" .*? width=")\d+/g), ['350'])
   assert.is(report.warnings.length, 2)
   const notes = chart.match(/(?<=class="note".*>).*(?=<)/g)?.join(' ')
-  assert.is(notes, ['Each bar: one run. Agents are simulated.', ...report.warnings].join(' '))
+  assert.is(
+    notes,
+    ['Each bar: one run. Agents are simulated.', ...report.warnings, `Meseta ${version}.`].join(
+      ' ',
+    ),
+  )
 })
 
 function savedFile(document: object): string {
@@ -252,9 +259,16 @@ test('a comparison names what differs between the machines and versions', () => 
     ...reportOf(plan, medians(1000), ['h1'], undefined, environment),
     version: '0.1',
   }
-  const now = { ...environment, cores: 4, load: 0.6, broker: '2.10', date: 'now' }
+  const now = {
+    ...environment,
+    cores: 4,
+    load: 0.6,
+    broker: '2.10',
+    date: '2027-01-08T16:34:52.000Z',
+  }
   const report = reportOf(plan, medians(1000), ['h1'], readSaved(savedFile(before), plan), now)
   const text = renderReport(report, screen)
+  assert.match(text, `\nMeseta ${version}, 2027-01-08 16:34 UTC.\n`)
   assert.match(text, /^P, 4 cores, load 0\.6, Node 20, nats-server 2\.10\.$/m)
   assert.match(
     text,

@@ -22,10 +22,21 @@ type Described = Static<ReturnType<typeof Type.Object<typeof savedFields>>>
 /** Older files lack it. */
 export const SavedOthers = Type.Optional(Type.Object({ interfered: Type.Boolean() }))
 
-export function environmentText(environment: Environment | undefined): string {
-  if (environment === undefined) return ''
-  const { processor, cores, load, node, broker } = environment
-  return `${processor}, ${several(cores, 'core')}, load ${load.toFixed(1)}, Node ${node}, nats-server ${broker}.\n`
+interface Origin {
+  readonly version: string
+  readonly environment?: Environment
+}
+
+/** Which release was measured, and when. A figure that is copied out of a report needs both. */
+export function originText({ version, environment }: Origin): string {
+  const time = environment && `, ${environment.date.slice(0, 16).replace('T', ' ')} UTC`
+  return `Meseta ${version}${time ?? ''}.`
+}
+
+export function environmentText(report: Origin): string {
+  if (report.environment === undefined) return `${originText(report)}\n`
+  const { processor, cores, load, node, broker } = report.environment
+  return `${originText(report)}\n${processor}, ${several(cores, 'core')}, load ${load.toFixed(1)}, Node ${node}, nats-server ${broker}.\n`
 }
 
 /** False if other programs did not interfere. */

@@ -67,7 +67,7 @@ export function frameworkReport(
 }
 
 export function renderFramework(report: FrameworkReport, screen: Screen): string {
-  const { seconds, counts, per_second, cpu, answer_ms: ms, environment } = report
+  const { seconds, counts, per_second, cpu, answer_ms: ms } = report
   const { bold, dim } = screen.color
   const table = (head: readonly string[], rows: readonly string[][]) =>
     renderTable(['', ...head.map(dim)], rows, [false, ...head.map(() => true)])
@@ -78,7 +78,7 @@ export function renderFramework(report: FrameworkReport, screen: Screen): string
     figure(ms.samples),
   ]
   return [
-    `${bold('Benchmark of your framework')}: ${seconds.toFixed(1)} s of activity\n${environmentText(environment)}`,
+    `${bold('Benchmark of your framework')}: ${seconds.toFixed(1)} s of activity\n${environmentText(report)}`,
     table(
       ['TOTAL', 'PER SECOND'],
       names.map((name) => [name.replace('_', ' '), figure(counts[name]), figure(per_second[name])]),

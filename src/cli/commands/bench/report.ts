@@ -17,6 +17,7 @@ import {
   differencesOf,
   differencesText,
   environmentText,
+  originText,
 } from './environment.ts'
 import { namesOf, percent } from './names.ts'
 import { placementOf } from './orders.ts'
@@ -108,7 +109,7 @@ export function renderReport(report: Report, screen: Screen): string {
   const beside = `Beside the saved run of ${compared_version}`
   const parts = [...new Set(results.flatMap(({ cpu }) => Object.keys(cpu)))].sort()
   return [
-    `${bold(`Benchmark of ${benchmark}`)}${common && `: ${common}`}\n${hostsText(report)}\n${environmentText(report.environment)}`,
+    `${bold(`Benchmark of ${benchmark}`)}${common && `: ${common}`}\n${hostsText(report)}\n${environmentText(report)}`,
     table(
       `Rate, ${statisticOf(results)}`,
       ['PER SECOND', 'ALL RUNS', 'SPREAD', 'BARE NATS', 'RATIO'],
@@ -122,8 +123,9 @@ export function renderReport(report: Report, screen: Screen): string {
     ),
     table(
       `Latency ${latency}, ms`,
-      ['P50', 'P90', 'P99', 'MAX'],
-      ({ latency_ms: ms }) => ms && [ms.p50, ms.p90, ms.p99, ms.max].map(rounded),
+      ['P50', 'P90', 'P99', 'MAX', 'SAMPLES'],
+      ({ latency_ms: ms }) =>
+        ms && [...[ms.p50, ms.p90, ms.p99, ms.max].map(rounded), figure(ms.samples)],
     ),
     table(
       `CPU time for each ${unit}, and share of a core`,
@@ -217,12 +219,13 @@ function renderChart(results: readonly Result[], { color, columns }: Screen): st
 }
 
 /** The text of an SVG file. */
-export function drawReport({ benchmark, results, warnings }: Report): string {
+export function drawReport(report: Report): string {
+  const { benchmark, results, warnings } = report
   const agents = results.some((each) => 'agents' in each) ? ' Agents are simulated.' : ''
   return drawBars({
     title: `${wording[benchmark].title} per second`,
     subtitle: namesOf(results).common,
     groups: groupsOf(results),
-    notes: [`Each bar: ${statisticOf(results)}.${agents}`, ...warnings],
+    notes: [`Each bar: ${statisticOf(results)}.${agents}`, ...warnings, originText(report)],
   })
 }

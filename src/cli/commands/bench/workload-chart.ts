@@ -2,6 +2,7 @@
 import { drawNotes, drawPage, linePitch, margin, text, width } from '../../../bench/svg.ts'
 import { figure } from '../../../bench/testbed.ts'
 import type { Moment } from '../../../bench/workload/tally.ts'
+import { originText } from './environment.ts'
 import { percent } from './names.ts'
 import {
   clusterText,
@@ -62,7 +63,7 @@ export function drawWorkload(report: WorkloadReport): string {
   }
   const ofSlow = report.options.slow > 0 ? ' The bars leave out the tasks of slow frameworks.' : ''
   const notes = drawNotes(
-    [`${frameworksText(report)}. Agents are simulated.${ofSlow}`, ...warnings],
+    [`${frameworksText(report)}. Agents are simulated.${ofSlow}`, ...warnings, originText(report)],
     panelsTop + 2 * panelPitch - 14,
   )
   const title = 'From submission to TASK_RUNNING'

@@ -121,7 +121,7 @@ export function renderWorkload(report: WorkloadReport, screen: Screen): string {
   const teams = roles.filter(({ role }) => role !== slowRole)
   const slow = roles.filter(({ role }) => role === slowRole)
   return [
-    `${bold('Benchmark of a workload')}: ${clusterText(report)}, ${seconds.toFixed(1)} s\n${frameworksText(report)}\n${environmentText(report.environment)}`,
+    `${bold('Benchmark of a workload')}: ${clusterText(report)}, ${seconds.toFixed(1)} s\n${frameworksText(report)}\n${environmentText(report)}`,
     table(
       'Wait from submission to TASK_RUNNING, ms',
       ['TASKS', 'NOT STARTED', 'P50', 'P90', 'P99', 'MAX'],
