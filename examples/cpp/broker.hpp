@@ -3,6 +3,7 @@
 
 #include <nats/nats.h>
 
+#include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
@@ -38,8 +39,7 @@ class Broker {
       : name_(name), call_subject_(cluster_ + ".framework." + name + ".call") {}
 
   ~Broker() {
-    for (auto* subscription : subscriptions_) natsSubscription_Destroy(subscription);
-    natsConnection_Destroy(client_);
+    disconnect();
     natsOptions_Destroy(options_);
     // The library's threads must not call this object any more.
     nats_CloseAndWait(0);
@@ -50,10 +50,10 @@ class Broker {
     auto credentials = variable("MESETA_NATS_CREDENTIALS", "");
     try {
       check(natsOptions_Create(&options_));
-      auto urls = url | std::views::split(',') | std::ranges::to<std::vector<std::string>>();
-      std::vector<const char*> servers;
-      for (const auto& each : urls) servers.push_back(each.c_str());
-      check(natsOptions_SetServers(options_, servers.data(), servers.size()));
+      urls_ = url | std::views::split(',') | std::ranges::to<std::vector<std::string>>();
+      set_servers();
+      // So that it tries the brokers in turn.
+      check(natsOptions_SetNoRandomize(options_, true));
       check(natsOptions_SetTimeout(options_, 10000));
       // By default, it takes minutes to notice that a broker's host is dead.
       check(natsOptions_SetPingInterval(options_, 5000));
@@ -70,8 +70,7 @@ class Broker {
         status = natsConnection_Connect(&client_, options_);
       }
       check(status);
-      listen(cluster_ + ".framework." + name_ + ".event");
-      listen(cluster_ + ".events.leader.*");
+      listen();
       // A broker reports a forbidden subject only later. The round trip waits for that.
       check(natsConnection_Flush(client_));
     } catch (const Failure& error) {
@@ -93,7 +92,9 @@ class Broker {
     natsMsg* answer = nullptr;
     auto status = natsConnection_RequestString(&answer, client_, call_subject_.c_str(),
                                                call.dump().c_str(), kTimeoutMs);
+    unanswered_ = status == NATS_OK ? 0 : unanswered_ + 1;
     if (status == NATS_OK) return parse(answer);
+    if (unanswered_ % 3 == 0) change_broker();
     return {{"error", {{"code", "NO_LEADER"}, {"message", "no master answers"}}}};
   }
 
@@ -128,9 +129,37 @@ class Broker {
     check(natsOptions_SetCATrustedCertificates(options_, text.c_str() + start));
   }
 
-  void listen(const std::string& subject) {
-    auto& subscription = subscriptions_.emplace_back();
-    check(natsConnection_Subscribe(&subscription, client_, subject.c_str(), on_message, this));
+  void set_servers() {
+    std::vector<const char*> servers;
+    for (const auto& each : urls_) servers.push_back(each.c_str());
+    check(natsOptions_SetServers(options_, servers.data(), servers.size()));
+  }
+
+  void listen() {
+    for (auto subject : {".framework." + name_ + ".event", std::string(".events.leader.*")}) {
+      auto& subscription = subscriptions_.emplace_back();
+      check(natsConnection_Subscribe(&subscription, client_, (cluster_ + subject).c_str(),
+                                     on_message, this));
+    }
+  }
+
+  void disconnect() {
+    for (auto* subscription : subscriptions_) natsSubscription_Destroy(subscription);
+    subscriptions_.clear();
+    natsConnection_Destroy(client_);
+  }
+
+  // A broker that is cut off from the others still answers pings. libnats 3.4 cannot move a
+  // connection, so this opens another.
+  void change_broker() {
+    if (urls_.size() < 2) return;
+    std::ranges::rotate(urls_, urls_.begin() + 1);
+    set_servers();
+    natsConnection* next = nullptr;
+    if (natsConnection_Connect(&next, options_) != NATS_OK) return;
+    disconnect();
+    client_ = next;
+    listen();
   }
 
   // The library calls these two on its own threads.
@@ -169,6 +198,8 @@ class Broker {
   const std::string name_;
   const std::string cluster_ = variable("MESETA_CLUSTER", "meseta");
   const std::string call_subject_;
+  std::vector<std::string> urls_;
+  int unanswered_ = 0;  // requests in a row
   natsOptions* options_ = nullptr;
   natsConnection* client_ = nullptr;
   std::vector<natsSubscription*> subscriptions_;

@@ -32,14 +32,24 @@ const std::map<std::string, double> kTaskSize = {{"cpus", 0.25}, {"mem", 32}};
 // SUBSCRIBE would fail again with these errors.
 const std::set<std::string> kFinalErrors = {"DENIED", "FRAMEWORK_REMOVED", "INVALID_FRAMEWORK",
                                             "INVALID_MESSAGE"};
-// The command is not to blame for these. TASK_UNREACHABLE is not among them: it may still run.
+// The command is not to blame for these.
 const std::set<std::string> kLostStates = {"TASK_DROPPED", "TASK_GONE", "TASK_GONE_BY_OPERATOR",
                                            "TASK_KILLED", "TASK_UNKNOWN"};
+// How long to wait for an unreachable agent.
+constexpr int kUnreachableSeconds = 30;
 
 constexpr int kRunning = -1;
 std::atomic<int> exit_code = kRunning;  // set to stop; global because signal handlers do that
 
 json id(const std::string& value) { return {{"value", value}}; }
+
+// Reconciliation repeats TASK_UNREACHABLE. Both times come from the master's clock.
+bool is_lost(const json& status) {
+  std::string state = status.at("state");
+  if (state != "TASK_UNREACHABLE") return kLostStates.contains(state);
+  double since = status.at("unreachable_time").at("nanoseconds").get<double>() / 1e9;
+  return status.at("timestamp").get<double>() - since >= kUnreachableSeconds;
+}
 
 double amount_in(const json& offer, const std::string& name) {
   double amount = 0;
@@ -189,7 +199,7 @@ class Framework {
         launched_.erase(found);
       } else if (state == "TASK_FAILED" || state == "TASK_ERROR") {
         exit_code = 1;
-      } else if (kLostStates.contains(state)) {
+      } else if (is_lost(status)) {
         launched_.erase(found);
         waiting_.push(index);
         send("REVIVE", json::object());

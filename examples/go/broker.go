@@ -21,6 +21,7 @@ type Broker struct {
 	Events      chan Event
 	client      *nats.Conn
 	callSubject string
+	unanswered  int // requests in a row
 }
 
 func Connect(frameworkID string) (*Broker, error) {
@@ -99,8 +100,13 @@ func (b *Broker) Request(call Object) Event {
 	var answer Event
 	message, err := b.client.Request(b.callSubject, encode(call), 5*time.Second)
 	if err != nil || json.Unmarshal(message.Data, &answer) != nil {
+		// A broker that is cut off from the others still answers pings.
+		if b.unanswered++; b.unanswered%3 == 0 && b.client.IsConnected() {
+			_ = b.client.ForceReconnect()
+		}
 		return Event{Error: &Refusal{Code: "NO_LEADER", Message: "no master answers"}}
 	}
+	b.unanswered = 0
 	return answer
 }
 

@@ -199,13 +199,12 @@ func (f *Framework) onUpdate(status Status) {
 			line := fmt.Sprintf("task %d: %s %s", task.index, status.State, status.Message)
 			fmt.Println(strings.TrimSpace(line))
 		}
-		switch status.State {
-		case "TASK_FINISHED":
+		switch {
+		case status.State == "TASK_FINISHED":
 			delete(f.launched, status.TaskID)
-		case "TASK_FAILED", "TASK_ERROR":
+		case status.State == "TASK_FAILED", status.State == "TASK_ERROR":
 			f.failed = true
-		// The command is not to blame for these. After TASK_UNREACHABLE, the task may still run.
-		case "TASK_DROPPED", "TASK_GONE", "TASK_GONE_BY_OPERATOR", "TASK_KILLED", "TASK_UNKNOWN":
+		case status.IsLost():
 			delete(f.launched, status.TaskID)
 			f.waiting = append(f.waiting, task.index)
 			f.send("REVIVE", Object{})

@@ -54,4 +54,22 @@ type Status struct {
 	State   string
 	Message string
 	UUID    string // empty if it needs no acknowledgement
+
+	Timestamp       float64
+	UnreachableTime struct{ Nanoseconds float64 } `json:"unreachable_time"`
+}
+
+// How long to wait for an unreachable agent.
+const unreachableSeconds = 30
+
+// IsLost tells whether the task needs a replacement through no fault of its command.
+func (s Status) IsLost() bool {
+	switch s.State {
+	case "TASK_DROPPED", "TASK_GONE", "TASK_GONE_BY_OPERATOR", "TASK_KILLED", "TASK_UNKNOWN":
+		return true
+	case "TASK_UNREACHABLE":
+		// Reconciliation repeats this state. Both times come from the master's clock.
+		return s.Timestamp-s.UnreachableTime.Nanoseconds/1e9 >= unreachableSeconds
+	}
+	return false
 }

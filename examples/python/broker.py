@@ -24,6 +24,7 @@ class Broker:
         self.events = asyncio.Queue()
         self.client = nats.NATS()
         self.last_error = None
+        self.unanswered = 0  # requests in a row
 
     async def connect(self):
         url = os.environ.get("MESETA_NATS_URL") or "nats://127.0.0.1:4222"
@@ -36,6 +37,8 @@ class Broker:
                 connect_timeout=10,
                 # By default, it takes minutes to notice that a broker's host is dead.
                 ping_interval=5,
+                # So that it tries the brokers in turn.
+                dont_randomize=True,
                 max_reconnect_attempts=1,
                 reconnect_time_wait=1,
                 reconnected_cb=self.on_reconnected,
@@ -71,9 +74,14 @@ class Broker:
         try:
             data = json.dumps(call).encode()
             answer = await self.client.request(self.call_subject, data, timeout=5)
-            return json.loads(answer.data)
         except nats.errors.Error:
+            self.unanswered += 1
+            # A broker that is cut off from the others still answers pings.
+            if self.unanswered % 3 == 0:
+                await self.client.force_reconnect()
             return {"error": {"code": "NO_LEADER", "message": "no master answers"}}
+        self.unanswered = 0
+        return json.loads(answer.data)
 
     async def next_event(self):
         """Returns None after a second without events."""

@@ -20,8 +20,10 @@ from broker import Broker, Failure
 TASK_SIZE = {"cpus": 0.25, "mem": 32}
 # SUBSCRIBE would fail again with these errors.
 FINAL_ERRORS = {"DENIED", "FRAMEWORK_REMOVED", "INVALID_FRAMEWORK", "INVALID_MESSAGE"}
-# The command is not to blame for these. TASK_UNREACHABLE is not among them: the task may still run.
+# The command is not to blame for these.
 LOST_STATES = {"TASK_DROPPED", "TASK_GONE", "TASK_GONE_BY_OPERATOR", "TASK_KILLED", "TASK_UNKNOWN"}
+# How long to wait for an unreachable agent.
+UNREACHABLE_SECONDS = 30
 
 
 class Framework:
@@ -162,7 +164,7 @@ class Framework:
                 del self.launched[task_id]
             elif state in ("TASK_FAILED", "TASK_ERROR"):
                 self.exit_code = 1
-            elif state in LOST_STATES:
+            elif is_lost(status):
                 del self.launched[task_id]
                 self.waiting.append(index)
                 await self.send("REVIVE", {})
@@ -201,6 +203,14 @@ class Framework:
         if body is not None:
             call[kind.lower()] = body
         return call
+
+
+def is_lost(status):
+    """Reconciliation repeats TASK_UNREACHABLE. Both times come from the master's clock."""
+    if status["state"] == "TASK_UNREACHABLE":
+        since = status["unreachable_time"]["nanoseconds"] / 1e9
+        return status["timestamp"] - since >= UNREACHABLE_SECONDS
+    return status["state"] in LOST_STATES
 
 
 def amount_in(offer, name):

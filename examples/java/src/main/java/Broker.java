@@ -24,6 +24,7 @@ final class Broker implements AutoCloseable, ErrorListener {
   private final BlockingQueue<JSONObject> events = new LinkedBlockingQueue<>();
   private Connection client;
   private volatile Exception lastError;
+  private int unanswered; // requests in a row
 
   Broker(String name) {
     this.name = name;
@@ -66,7 +67,9 @@ final class Broker implements AutoCloseable, ErrorListener {
   /** Returns the master's answer, or an error in the same form. */
   JSONObject request(JSONObject call) throws InterruptedException {
     var answer = client.request(callSubject, call.toString().getBytes(UTF_8), TIMEOUT);
+    unanswered = answer == null ? unanswered + 1 : 0;
     if (answer != null) return parse(answer);
+    if (unanswered % 3 == 0) changeBroker();
     return new JSONObject()
         .put("error", Map.of("code", "NO_LEADER", "message", "no master answers"));
   }
@@ -102,6 +105,15 @@ final class Broker implements AutoCloseable, ErrorListener {
       } catch (IOException error) {
         if (attempt == 3) throw error;
       }
+    }
+  }
+
+  /** A broker that is cut off from the others still answers pings. */
+  private void changeBroker() throws InterruptedException {
+    try {
+      if (client.getStatus() == Connection.Status.CONNECTED) client.forceReconnect();
+    } catch (IOException error) {
+      lastError = error;
     }
   }
 

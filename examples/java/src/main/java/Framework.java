@@ -17,9 +17,11 @@ final class Framework {
   // SUBSCRIBE would fail again with these errors.
   private static final Set<String> FINAL_ERRORS =
       Set.of("DENIED", "FRAMEWORK_REMOVED", "INVALID_FRAMEWORK", "INVALID_MESSAGE");
-  // The command is not to blame for these. TASK_UNREACHABLE is not among them: it may still run.
+  // The command is not to blame for these.
   private static final Set<String> LOST_STATES =
       Set.of("TASK_DROPPED", "TASK_GONE", "TASK_GONE_BY_OPERATOR", "TASK_KILLED", "TASK_UNKNOWN");
+  // How long to wait for an unreachable agent.
+  private static final int UNREACHABLE_SECONDS = 30;
 
   private record Task(int index, JSONObject agentId) {}
 
@@ -179,7 +181,7 @@ final class Framework {
         launched.remove(taskId);
       } else if (state.equals("TASK_FAILED") || state.equals("TASK_ERROR")) {
         exitCode = 1;
-      } else if (LOST_STATES.contains(state)) {
+      } else if (isLost(status)) {
         launched.remove(taskId);
         waiting.add(task.index());
         send("REVIVE", Map.of());
@@ -224,6 +226,14 @@ final class Framework {
 
   private static Map<String, String> id(String value) {
     return Map.of("value", value);
+  }
+
+  /** Reconciliation repeats TASK_UNREACHABLE. Both times come from the master's clock. */
+  private static boolean isLost(JSONObject status) {
+    var state = status.getString("state");
+    if (!state.equals("TASK_UNREACHABLE")) return LOST_STATES.contains(state);
+    double since = status.getJSONObject("unreachable_time").getDouble("nanoseconds") / 1e9;
+    return status.getDouble("timestamp") - since >= UNREACHABLE_SECONDS;
   }
 
   private static double amountIn(JSONObject offer, String name) {
