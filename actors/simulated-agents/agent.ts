@@ -52,6 +52,8 @@ export interface Script {
   readonly taskMs: number
   /** Whether `taskMs` applies to `sleep` too. */
   readonly ignoresSleep?: boolean
+  /** Whether every task ends with TASK_FAILED. */
+  readonly failsTasks?: boolean
   /** Longest wait before the first attempt to register, ms. */
   readonly backoffMs: number
   /** It registers again with these tasks, as if it had known a former master. */
@@ -306,7 +308,7 @@ function launch(
   state.tasks.set(key, task)
   report(state, task, 'TASK_RUNNING', cx)
   const taskMs = (state.script.ignoresSleep ? undefined : durationOf(info)) ?? state.script.taskMs
-  const last = hasBadInput(info) ? 'TASK_FAILED' : 'TASK_FINISHED'
+  const last = state.script.failsTasks || hasBadInput(info) ? 'TASK_FAILED' : 'TASK_FINISHED'
   if (taskMs >= 0) cx.after(key, taskMs, () => end(state, task, last, cx))
 }
 

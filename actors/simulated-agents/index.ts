@@ -85,6 +85,7 @@ export default nodeModule({
       description: 'tasks whose command is `sleep SECONDS` run as long as the others',
       default: false,
     }),
+    fail_tasks: Type.Boolean({ description: 'tasks fail instead of finishing', default: false }),
     registration_backoff_ms: Type.Integer({
       description: 'longest wait before the first attempt to register, in milliseconds',
       default: 1000,
@@ -112,6 +113,7 @@ export default nodeModule({
         resources: resourcesOf(size),
         taskMs: task_ms,
         ignoresSleep: options.ignore_sleep,
+        failsTasks: options.fail_tasks,
         backoffMs: registration_backoff_ms,
         ...(frameworks > 0 && { inventory: { frameworks, tasks } }),
       }),

@@ -86,3 +86,9 @@ export const Task = named<Task>('Task', task)
 
 /** Tasks of one framework with the same value of this label end together. Meseta only. */
 export const gangLabel = 'meseta.gang'
+
+/**
+ * Says that the task's framework never runs it again, and so may wait for an unreachable agent.
+ * The cluster ignores it. Meseta only.
+ */
+export const atMostOnceLabel = 'meseta.at_most_once'

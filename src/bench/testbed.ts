@@ -123,10 +123,14 @@ export async function reach(
   }
 }
 
-/** Counts the agents that the master announces from now on. */
-export async function countAgents(nats: NatsConnection, cluster = defaultCluster) {
+/** Counts the agents that the master announces from now on, with an event of this type. */
+export async function countAgents(
+  nats: NatsConnection,
+  cluster = defaultCluster,
+  type: 'AGENT_ADDED' | 'AGENT_UNREACHABLE' = 'AGENT_ADDED',
+) {
   const seen = { added: 0, firstMs: 0, lastMs: 0 }
-  const needle = Buffer.from('AGENT_ADDED')
+  const needle = Buffer.from(type)
   const subscription = nats.subscribe(subjects(cluster).events('agent'), {
     callback(_error, { data }) {
       if (!Buffer.from(data.buffer, data.byteOffset, data.length).includes(needle)) return

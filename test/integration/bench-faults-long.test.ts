@@ -1,9 +1,12 @@
 /** `meseta bench framework --faults`: both SDKs pass, and each check finds its mistakes. */
+import { readdirSync } from 'node:fs'
 import type { CheckResult } from '../../src/cli/commands/bench/faults.ts'
+import { mesetaCommand } from '../support/cluster.ts'
 import { Running } from '../support/meseta.ts'
 import { programProblem } from '../support/needs.ts'
 import { python, pythonCommand } from '../support/python.ts'
 import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('meseta bench framework --faults')
 const withPython = test.skipIf(programProblem(python))
@@ -19,7 +22,8 @@ async function check(options: string, program: readonly string[], exitCode: numb
 
 async function passesAll(program: readonly string[]): Promise<void> {
   const checks = await check('--timeout 2m', program, 0)
-  assert.is(checks.filter(({ passed }) => passed).length, 6)
+  assert.is(checks.filter(({ passed }) => passed).length, checks.length)
+  assert.is(checks.length, 11)
 }
 
 /** @param timeout short where the check waits in vain */
@@ -31,9 +35,12 @@ function finds(name: string, mistake: string, did: RegExp, timeout = '2s'): void
   })
 }
 
-withPython('a framework in Python passes', slow, () =>
-  passesAll([...pythonCommand(), 'examples/hello-framework.py']),
-)
+withPython('a framework in Python passes the checks that wait for no time-out', slow, async () => {
+  const only =
+    'failover,broker-restart,lost-accept,lost-agent,rescinded-offers,repeated-updates,failed-task,program-restart'
+  const program = [...pythonCommand(), 'examples/workers-framework.py']
+  await check(`--only ${only} --timeout 2m`, program, 0)
+})
 
 finds('failover', 'takes a new id', /with another id/, '2m')
 finds('broker-restart', 'subscribes only once', /did not subscribe again/)
@@ -41,12 +48,40 @@ finds('lost-accept', 'names no tasks', /never asked about 3 tasks/)
 finds('lost-agent', 'never revives', /lost 3 tasks, and neither launched/)
 finds('rescinded-offers', 'keeps rescinded offers', /on an offer that had been rescinded/, '2m')
 finds('repeated-updates', 'acknowledges once', /did not acknowledge/)
+finds('failed-task', 'ignores failures', /saw its tasks fail, and neither launched/)
+finds(
+  'program-restart',
+  'ignores its earlier tasks',
+  /launched 3 new tasks, and left 2 earlier ones/,
+)
 
 test.leaveRestToRelease()
 
-test("the SDK's example passes", slow, () =>
-  passesAll([process.execPath, '--import', 'tsx', 'examples/hello-framework.mts']),
-)
+const examples = readdirSync('examples').filter((name) => /-framework\.\w+$/.test(name))
+/** The cluster of a check has no state. */
+const withState = [
+  'sh',
+  '-c',
+  '$2 start --name s1 state --work-dir "$(mktemp -d -p "$1")" & shift 2; exec "$@"',
+]
+
+for (const name of examples) {
+  const file = `examples/${name}`
+  if (name.endsWith('.py'))
+    withPython(`${file} passes`, slow, () => passesAll([...pythonCommand(), file]))
+  else
+    test(`${file} passes`, slow, () => {
+      const before = name.startsWith('state')
+        ? [
+            ...withState,
+            'sh',
+            temporaryDirectory('state'),
+            [process.execPath, ...mesetaCommand()].join(' '),
+          ]
+        : []
+      return passesAll([...before, process.execPath, '--import', 'tsx', file])
+    })
+}
 
 test('a framework that uses HTTP passes', slow, () =>
   passesAll([process.execPath, 'test/support/http-framework.mjs']),
@@ -61,6 +96,11 @@ finds('rescinded-offers', 'replaces nothing', /did not launch the dropped tasks 
 finds('repeated-updates', 'sends a list as the uuid', /malformed call: .*uuid/, '5s')
 finds('repeated-updates', 'replaces after every end', /launched further tasks/, '2m')
 finds('repeated-updates', 'counts every end', /tore down while tasks still ran/, '2m')
+finds('dead-host', 'waits for a dead host', /lost touch with 3 tasks, and neither launched/)
+finds('program-restart', 'forgets its id', /another id, .* failover_timeout of 600 s/)
+finds('program-restart', 'never reconciles', /did not ask about its earlier tasks/)
+finds('lost-broker', 'never pings', /stayed with the dead broker/)
+finds('cut-off-broker', 'never changes brokers', /stayed with the broker that reaches no master/)
 
 test('a program that never subscribes ends the checks', slow, async () => {
   const checks = await check('--timeout 2m', ['sh', '-c', 'exit 3'], 1)

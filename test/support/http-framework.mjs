@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 const url = `http://${process.env.MESOS_MASTER}/api/v1/scheduler`
 const resources = ['cpus', 'mem'].map((name) => ({ name, type: 'SCALAR', scalar: { value: 1 } }))
-let [framework_id, streamId, task] = []
+const framework_id = { value: 'http' }
+let [streamId, task] = []
 
 function call(type, body) {
   const stream = type !== 'SUBSCRIBE' && { 'mesos-stream-id': streamId }
@@ -25,12 +26,13 @@ function onOffer({ id, agent_id }) {
 }
 
 function onEvent({ subscribed, offers, update }) {
-  framework_id ??= subscribed.framework_id
   if (subscribed) send('RECONCILE', { tasks: task ? [task] : [] })
   offers?.offers.forEach(onOffer)
   if (update === undefined) return
   const { task_id, agent_id, state, uuid } = update.status
-  if (/LOST|KILLED/.test(state) && task_id.value === task?.task_id.value) task = undefined
+  const isOwn = task_id.value === task?.task_id.value
+  if (isOwn && /LOST|KILLED|FAILED/.test(state)) task = undefined
+  if (!isOwn && state === 'TASK_RUNNING') send('KILL', { task_id })
   if (uuid) send('ACKNOWLEDGE', { task_id, agent_id, uuid })
 }
 

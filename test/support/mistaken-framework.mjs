@@ -7,15 +7,18 @@ import { connect } from 'nats'
 
 const makes = (mistake) => process.argv[2] === mistake
 const nats = await connect({
-  servers: process.env.MESETA_NATS_URL,
+  servers: process.env.MESETA_NATS_URL.split(','),
+  ...(!makes('never pings') && { pingInterval: 1000 }),
   maxReconnectAttempts: -1,
   reconnectTimeWait: 200,
 })
+const changesBrokers = !makes('never changes brokers') && !makes('never pings')
 const tasks = new Map()
 const offers = new Map()
 const acknowledged = new Set()
-let [id, missing, ends] = [{ value: 'mistaken' }, 3, 0]
+let [id, missing, ends] = [{ value: makes('forgets its id') ? randomUUID() : 'mistaken' }, 3, 0]
 let [stream_id, firstStream, isSubscribing, early] = [undefined, undefined, false, []]
+let heardMs = 0
 
 const subject = () => `meseta.framework.${id.value}.call`
 const encode = (type, body, stream) =>
@@ -28,14 +31,19 @@ async function subscribe() {
   ;[isSubscribing, stream_id, early] = [true, undefined, []]
   offers.clear()
   const framework_info = { id, name: 'mistaken', user: 'nobody', failover_timeout: 600 }
+  if (makes('waits for a dead host'))
+    Object.assign(framework_info, { checkpoint: true, capabilities: [{ type: 'PARTITION_AWARE' }] })
   while (stream_id === undefined) {
     const asked = nats.request(subject(), encode('SUBSCRIBE', { framework_info }), {
       timeout: 2000,
     })
     stream_id = (await asked.catch(() => undefined))?.json().stream_id
-    if (stream_id === undefined) await new Promise((resolve) => setTimeout(resolve, 200))
+    if (stream_id !== undefined) break
+    if (heardMs < performance.now() - 5000 && changesBrokers) await nats.reconnect()
+    await new Promise((resolve) => setTimeout(resolve, 200))
   }
   isSubscribing = false
+  heardMs = performance.now()
   firstStream ??= stream_id
   const named = makes('names no tasks') ? [] : [...tasks.values()]
   const stream = makes('keeps its stream id') ? firstStream : stream_id
@@ -63,7 +71,10 @@ function launch() {
 }
 
 function onStatus({ task_id, agent_id, state, uuid }) {
-  const isEnd = state === 'TASK_LOST' || state === 'TASK_KILLED'
+  const isStray = state === 'TASK_RUNNING' && !tasks.has(task_id.value)
+  if (isStray && !makes('ignores its earlier tasks')) send('KILL', { task_id })
+  const isFailure = state === 'TASK_FAILED' && !makes('ignores failures')
+  const isEnd = isFailure || state === 'TASK_LOST' || state === 'TASK_KILLED'
   if (isEnd && makes('counts every end') && ++ends === 3) send('TEARDOWN')
   const isNews = isEnd && (tasks.delete(task_id.value) || makes('replaces after every end'))
   if (isNews && !makes('replaces nothing')) missing++
@@ -77,6 +88,7 @@ function onStatus({ task_id, agent_id, state, uuid }) {
 function onEvent(event) {
   if (isSubscribing) early.push(event)
   if (isSubscribing || event.stream_id !== stream_id) return
+  heardMs = performance.now()
   if (event.type === 'UPDATE') onStatus(event.update.status)
   if (event.type === 'RESCIND' && !makes('keeps rescinded offers'))
     offers.delete(event.rescind.offer_id.value)
@@ -88,5 +100,7 @@ nats.subscribe('meseta.framework.*.event', { callback: (_, message) => onEvent(m
 if (!makes('ignores new leaders') && !makes('subscribes only once'))
   nats.subscribe('meseta.events.leader.*', { callback: subscribe })
 void subscribe()
+if (!makes('ignores new leaders') && !makes('subscribes only once'))
+  setInterval(() => heardMs < performance.now() - 7000 && subscribe(), 500)
 for await (const { type } of nats.status())
   if (type === 'reconnect' && !makes('subscribes only once')) void subscribe()

@@ -10,6 +10,8 @@ export interface Heard {
   readonly event: Event
   /** As it travelled. */
   readonly data: Uint8Array
+  /** The number of `calls` when it arrived. */
+  readonly callsBefore: number
 }
 
 const names = subjects(defaultCluster)
@@ -45,7 +47,7 @@ export class Conversation implements Listener {
     const event = subject.endsWith('.event') ? readEvent(payload) : undefined
     if (event === undefined) return
     if (event.type === 'OFFERS') for (const id of offerIdsIn(event)) this.offers.add(id)
-    else this.events.push({ event, data: payload })
+    else this.events.push({ event, data: payload, callsBefore: this.calls.length })
     if (event.type === 'RESCIND') this.offers.delete(event.rescind.offer_id.value)
   }
 

@@ -18,45 +18,77 @@ export interface Listener {
   received(frame: Frame): void
 }
 
-export interface Relay {
-  readonly url: string
-  /** Ends the present connections. Clients may connect again. */
-  cut(): void
-  close(): void
-}
+export class Relay {
+  /** Where it leads. Until this is set, it closes every connection at once. */
+  target: number | undefined
+  readonly #listener: Listener | undefined
+  readonly #sockets = new Set<Socket>()
+  readonly #server = createServer({ noDelay: true }, (client) => this.#serve(client))
+  #port = 0
+  #isFrozen = false
 
-export async function startRelay(brokerPort: number, listener: Listener): Promise<Relay> {
-  const sockets = new Set<Socket>()
-  const server = createServer({ noDelay: true }, (client) => {
-    const broker = connect({ host: '127.0.0.1', port: brokerPort, noDelay: true })
-    for (const [socket, other] of [
-      [client, broker],
-      [broker, client],
-    ] as const) {
-      sockets.add(socket)
-      socket.on('error', () => {})
-      socket.on('close', () => {
-        sockets.delete(socket)
-        other.destroySoon()
-      })
+  private constructor(listener: Listener | undefined) {
+    this.#listener = listener
+  }
+
+  /** Without a listener it passes on plain bytes, such as those of a route between brokers. */
+  static async start(listener?: Listener): Promise<Relay> {
+    const relay = new Relay(listener)
+    await new Promise<void>((resolve) => relay.#server.listen(0, '127.0.0.1', resolve))
+    relay.#port = (relay.#server.address() as AddressInfo).port
+    return relay
+  }
+
+  get address(): string {
+    return `127.0.0.1:${this.#port}`
+  }
+
+  /** Ends the present connections. Clients may connect again. */
+  cut(): void {
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  /** The present connections stay open but fall silent, as those to a host without power do. */
+  freeze(): void {
+    this.#isFrozen = true
+    this.target = undefined
+  }
+
+  close(): void {
+    this.#server.close()
+    this.cut()
+  }
+
+  #serve(client: Socket): void {
+    if (this.target === undefined) {
+      client.destroy()
+      return
     }
-    readFrames(client, (frame) => listener.sent(frame, () => broker.write(frame.bytes)))
+    const broker = connect({ host: '127.0.0.1', port: this.target, noDelay: true })
+    this.#track(client, broker)
+    this.#track(broker, client)
+    const listener = this.#listener
+    if (listener === undefined) {
+      client.pipe(broker).pipe(client)
+      return
+    }
+    readFrames(client, (frame) => {
+      if (!this.#isFrozen) listener.sent(frame, () => broker.write(frame.bytes))
+    })
     readFrames(broker, (frame) => {
+      if (this.#isFrozen) return
       listener.received(frame)
       client.write(frame.bytes)
     })
-  })
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const cut = () => {
-    for (const socket of sockets) socket.destroy()
   }
-  return {
-    url: `nats://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    cut,
-    close() {
-      server.close()
-      cut()
-    },
+
+  #track(socket: Socket, other: Socket): void {
+    this.#sockets.add(socket)
+    socket.on('error', () => {})
+    socket.on('close', () => {
+      this.#sockets.delete(socket)
+      if (!this.#isFrozen) other.destroySoon()
+    })
   }
 }
 

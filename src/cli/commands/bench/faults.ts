@@ -1,8 +1,9 @@
 /** `meseta bench framework --faults`: runs the user's program once for each check, and reports the verdicts. */
 import { writeFileSync } from 'node:fs'
 import { exitCodes, usage } from '../../../base/command-error.ts'
-import { type Check, checks, type Verdict } from '../../../bench/faults/checks.ts'
-import { Trial, type TrialOptions } from '../../../bench/faults/trial.ts'
+import { type Check, checks } from '../../../bench/faults/checks.ts'
+import type { Verdict } from '../../../bench/faults/observations.ts'
+import { Trial } from '../../../bench/faults/trial.ts'
 import { environmentFor } from '../../../bench/processes.ts'
 import { freePort } from '../../../host/up/occupied.ts'
 import type { Values } from '../../../settings/settings.ts'
@@ -19,7 +20,7 @@ import type { frameworkSettings, outputSetting } from './settings.ts'
 type Options = Values<typeof frameworkSettings> & Values<typeof outputSetting>
 
 /** As in `-o json`. */
-export interface CheckResult extends Omit<Check, 'run'>, Verdict {}
+export interface CheckResult extends Omit<Check, 'run' | 'cluster'>, Verdict {}
 
 const usualAgents = 10
 const agentsMax = 100
@@ -48,10 +49,13 @@ export async function faults(
   Program.check(words[0]!)
   const results: CheckResult[] = []
   const isComplete = await untilInterrupted(terminal, async (signal) => {
-    for (const [at, { run, ...check }] of chosen.entries()) {
+    for (const [at, { run, cluster, ...check }] of chosen.entries()) {
       terminal.note(`[${at + 1}/${chosen.length}] ${check.name}: ${check.fault}`)
       const httpPort = options.http_port || (await freePort(0))
-      const { isTested, ...verdict } = await judge(run, words, { ...given, httpPort, signal })
+      const runProgram = (urls: string) =>
+        new Program(words, { ...environmentFor(urls), MESOS_MASTER: `127.0.0.1:${httpPort}` })
+      const trial = new Trial({ ...given, ...cluster, runProgram, httpPort, signal })
+      const { isTested, ...verdict } = await judge(run, trial)
       results.push({ ...check, ...verdict })
       // The other checks would wait for a task in vain, too.
       if (!isTested) break
@@ -74,18 +78,9 @@ function checksNamed(list: string): readonly Check[] {
   throw usage(`--only: there is no check '${unknown}'`, `The checks are ${known.join(', ')}.`)
 }
 
-async function judge(run: Check['run'], words: readonly string[], options: TrialOptions) {
-  const trial = new Trial(options)
-  let program: Program | undefined
+async function judge(run: Check['run'], trial: Trial) {
   try {
-    const url = await trial.start()
-    program = new Program(words, {
-      ...environmentFor(url),
-      MESOS_MASTER: `127.0.0.1:${options.httpPort}`,
-    })
-    void program.ended.then((code) => {
-      trial.exitCode = code
-    })
+    await trial.start()
     const verdict = await run(trial)
     if (verdict?.passed) return { ...verdict, isTested: true }
     const { exitCode, conversation } = trial
@@ -97,7 +92,6 @@ async function judge(run: Check['run'], words: readonly string[], options: Trial
     const did = [verdict?.did ?? untested, exited, conversation.problem].filter(Boolean).join(' ')
     return { passed: false, did, isTested: verdict !== undefined }
   } finally {
-    await program?.stop()
     await trial.close()
   }
 }

@@ -114,7 +114,7 @@ const framework = command({
   passThrough: true,
   summary: 'Run a simulated cluster for your framework, and measure or check it.',
   about:
-    'It starts a broker, a master, a gateway and simulated agents, on loopback and without logins. The agents run nothing: a task finishes after --task-time, and "sleep 5" after 5 seconds. A command gets the addresses in MESETA_NATS_URL and MESOS_MASTER, its output goes to standard error, and its end is that of the cluster. Without a command, the cluster runs until Ctrl-C. With --faults, the command runs once for each of six faults, and the report says what it did and what it should have done. The exit code is then 1 if a check fails.',
+    'It starts a broker, a master, a gateway and simulated agents, on loopback and without logins. The agents run nothing: a task finishes after --task-time, and "sleep 5" after 5 seconds. A command gets the addresses in MESETA_NATS_URL and MESOS_MASTER, its output goes to standard error, and its end is that of the cluster. Without a command, the cluster runs until Ctrl-C. With --faults, the command runs once for each fault, and the report says what it did and what it should have done. The exit code is then 1 if a check fails.',
   examples: [
     ['meseta bench framework -- python3 framework.py', 'against 10,000 agents'],
     ['meseta bench framework --agents 500', 'prints the addresses, and waits'],

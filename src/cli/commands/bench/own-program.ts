@@ -47,11 +47,16 @@ export class Program {
 
   /** Resolves when it has ended. What it has started is killed. */
   async stop(): Promise<void> {
-    const killAll = () => this.#child.stdio[3]?.destroy()
     if (this.#child.kill('SIGTERM')) this.wasStopped = true
-    const timer = setTimeout(killAll, stopTimeoutMs)
+    const timer = setTimeout(() => this.kill(), stopTimeoutMs)
     await this.ended
     clearTimeout(timer)
-    killAll()
+    await this.kill()
+  }
+
+  /** Kills it and what it has started, like a crash. Resolves when it has ended. */
+  async kill(): Promise<void> {
+    this.#child.stdio[3]?.destroy()
+    await this.ended
   }
 }
