@@ -3,7 +3,8 @@
  * For programs that want work done without scheduling it themselves, such as `meseta run`.
  *
  * A task that was never launched is launched again under a new id (`wasNeverLaunched`). One with an
- * uncertain outcome is not, so that no command runs twice.
+ * uncertain outcome is not, so that no command runs twice. For the same reason, a run takes over the
+ * tasks that an earlier instance of its framework has left running.
  */
 
 import type {
@@ -12,11 +13,11 @@ import type {
   ExecutorInfo,
   HealthCheck,
 } from '../../protocol/v1/command.ts'
-import type { ContainerInfo, PortMapping } from '../../protocol/v1/container.ts'
+import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { Offer, OfferOperation } from '../../protocol/v1/offer.ts'
 import type { Secret } from '../../protocol/v1/resources.ts'
 import { type TaskState, type TaskStatus, terminalTaskStates } from '../../protocol/v1/status.ts'
-import type { TaskInfo } from '../../protocol/v1/task.ts'
+import { atMostOnceLabel, type TaskInfo } from '../../protocol/v1/task.ts'
 import { defined } from '../base/defined.ts'
 import { toMillis } from '../resources/scalar.ts'
 import { Ring } from '../runtime/actor/ring.ts'
@@ -25,6 +26,7 @@ import type { Need, Unsatisfiable } from './needs.ts'
 import { type Request, Room } from './placement.ts'
 import type { Preemption } from './preemptions.ts'
 import type { SchedulerCallbacks } from './scheduler.ts'
+import { withPorts } from './task-info.ts'
 
 /** One command to run. */
 export interface TaskSpec extends Request {
@@ -78,8 +80,8 @@ export interface RunTasksOptions {
   readonly group?: TaskGroup
   /** Called at every change of a task's state. */
   readonly onProgress?: (progress: TaskProgress) => void
-  /** Called once, when all have ended. */
-  readonly onDone?: (all: readonly TaskProgress[]) => void
+  /** Called once, when all have ended. Without tasks, that is when the framework has subscribed. */
+  readonly onDone?: (all: readonly TaskProgress[], driver: Driver) => void
   /** No agent can ever run some of them. They keep waiting, because a suitable agent may join. */
   readonly onUnsatisfiable?: (all: readonly Unsatisfiable[]) => void
   /** The master is going to kill some of them for another role. They do not run again. */
@@ -94,6 +96,7 @@ export interface RunTasksOptions {
 
 type Entry = { -readonly [K in keyof TaskProgress]: TaskProgress[K] } & {
   attempts: number
+  drops: number
   readonly kind: Kind
 }
 
@@ -105,9 +108,19 @@ interface Kind {
 
 /** States after which nothing more happens, although they are not terminal. */
 const GIVEN_UP: ReadonlySet<TaskState> = new Set<TaskState>(['TASK_UNKNOWN'])
+/** What a program without the capability PARTITION_AWARE knows as TASK_LOST. */
+const LOST: ReadonlySet<TaskState> = new Set<TaskState>([
+  'TASK_DROPPED',
+  'TASK_GONE',
+  'TASK_GONE_BY_OPERATOR',
+  'TASK_UNKNOWN',
+  'TASK_UNREACHABLE',
+])
+const LABELS = { labels: [{ key: atMostOnceLabel }] }
 /** Filter for unusable offers. Resources of a finished task arrive as a new offer anyway. */
 const REFUSE_SECONDS = 5
-const ATTEMPTS_MAX = 20
+/** Launches of a task that its agents drop. One on an offer that was no longer valid does not count. */
+const DROPS_MAX = 20
 /** The least that an executor may have. */
 const EXECUTOR_NEEDS = { cpus: 0.01, mem: 32, disk: 1 }
 /** Maximum number of different needs that a master compares with its agents. */
@@ -120,13 +133,16 @@ export class TaskRun {
   readonly #all: Entry[]
   readonly #waiting = new Ring<Entry>()
   readonly #byId = new Map<string, Entry>()
+  readonly #byName = new Map<string, Entry>()
   readonly #kinds = new Map<string, Kind>()
   /** Number of waiting tasks when the master was last told their needs. */
   #requested = 0
   #left: number
   #suppressed = false
   #stopping = false
+  #isDone = false
 
+  /** @throws TypeError if two tasks have the same name */
   constructor(options: RunTasksOptions) {
     this.#options = options
     this.#all = options.tasks.map((spec) => ({
@@ -138,14 +154,24 @@ export class TaskRun {
       status: undefined,
       done: false,
       attempts: 0,
+      drops: 0,
       kind: this.#kindOf(spec),
     }))
-    for (const entry of this.#all) this.#await(entry)
+    for (const entry of this.#all) {
+      const { name } = entry.spec
+      if (this.#byName.has(name))
+        throw new TypeError(`two tasks have the name '${name}': give each its own`)
+      this.#byName.set(name, entry)
+      this.#await(entry)
+    }
     this.#left = this.#all.length
     this.callbacks = {
       subscribed: (_info, driver) => {
+        // Only the exact state tells a task that never started from one that was lost.
+        driver.useRawStatuses()
         this.#suppressed = false
         this.#restOrWork(driver)
+        this.#endIfDone(driver)
       },
       offers: (offers, driver) => this.#offers(offers, driver),
       unsatisfiable: (all) => options.onUnsatisfiable?.(all),
@@ -185,6 +211,15 @@ export class TaskRun {
     this.#waiting.push(entry)
   }
 
+  /** The tasks of an earlier instance are usually at the front. */
+  #stopWaiting(entry: Entry): void {
+    entry.kind.waiting--
+    const passed: Entry[] = []
+    for (let each = this.#waiting.shift(); each && each !== entry; each = this.#waiting.shift())
+      passed.push(each)
+    for (const each of passed.reverse()) this.#waiting.unshift(each)
+  }
+
   get progress(): readonly TaskProgress[] {
     return this.#all
   }
@@ -199,6 +234,7 @@ export class TaskRun {
     for (const [taskId, { done, agentId }] of this.#byId) {
       if (!done) driver.kill(taskId, defined({ agentId }))
     }
+    this.#endIfDone(driver)
   }
 
   #offers(offers: readonly Offer[], driver: Driver): void {
@@ -238,7 +274,7 @@ export class TaskRun {
     }
     const attempt = (this.#all[0]?.attempts ?? 0) + 1
     const needs = { ...EXECUTOR_NEEDS, ...group }
-    const container = withPorts(group, room.mappings(needs))
+    const container = withPorts(group.container, room.mappings(needs))
     const executor: ExecutorInfo = {
       type: 'DEFAULT',
       executor_id: { value: attempt === 1 ? group.name : `${group.name}.${attempt}` },
@@ -274,21 +310,21 @@ export class TaskRun {
 
   #launch(entry: Entry, offer: Offer, room: Room): TaskInfo {
     const { spec } = entry
-    entry.attempts++
     entry.kind.waiting--
-    entry.taskId = entry.attempts === 1 ? spec.name : `${spec.name}.${entry.attempts}`
+    entry.taskId = this.#nextId(entry)
     entry.agentId = offer.agent_id.value
     entry.hostname = offer.hostname
     entry.state = 'TASK_STAGING'
     this.#byId.set(entry.taskId, entry)
     this.#options.onProgress?.(entry)
-    const container = withPorts(spec, room.mappings(spec))
+    const container = withPorts(spec.container, room.mappings(spec))
     const environment = (spec.env ?? spec.secrets) && environmentOf(spec)
     return {
       name: spec.name,
       task_id: { value: entry.taskId },
       agent_id: offer.agent_id,
       resources: room.take(spec),
+      labels: LABELS,
       command: {
         value: spec.command,
         shell: spec.shell ?? spec.args === undefined,
@@ -306,17 +342,30 @@ export class TaskRun {
     }
   }
 
-  #update(status: TaskStatus, driver: Driver): void {
-    const entry = this.#byId.get(status.task_id.value)
-    if (entry === undefined || entry.done || entry.taskId !== status.task_id.value) return
+  /** `name`, and later `name.2` and so on, unless another task has that name. */
+  #nextId(entry: Entry): string {
+    const { name } = entry.spec
+    if (++entry.attempts === 1) return name
+    while (this.#byName.has(`${name}.${entry.attempts}`)) entry.attempts++
+    return `${name}.${entry.attempts}`
+  }
+
+  #update(exact: TaskStatus, driver: Driver): void {
+    const entry = this.#byId.get(exact.task_id.value) ?? this.#takeOver(exact, driver)
+    if (entry === undefined || entry.done || entry.taskId !== exact.task_id.value) return
     // Reconciliation may repeat the status that made the task wait for another offer.
     if (entry.state === 'WAITING') return
-    if (wasNeverLaunched(entry, status) && entry.attempts < ATTEMPTS_MAX && !this.#stopping) {
-      entry.state = 'WAITING'
-      this.#await(entry)
-      this.#restOrWork(driver)
-      return
+    if (wasNeverLaunched(entry, exact) && !this.#stopping) {
+      if (exact.reason !== 'REASON_INVALID_OFFERS') entry.drops++
+      if (entry.drops < DROPS_MAX) {
+        entry.state = 'WAITING'
+        this.#await(entry)
+        this.#restOrWork(driver)
+        return
+      }
     }
+    const isLost = LOST.has(exact.state) && !driver.namesPartitionAware
+    const status: TaskStatus = isLost ? { ...exact, state: 'TASK_LOST' } : exact
     entry.state = status.state
     entry.status = status
     if (terminalTaskStates.has(status.state) || GIVEN_UP.has(status.state))
@@ -324,12 +373,34 @@ export class TaskRun {
     else this.#options.onProgress?.(entry)
   }
 
+  /** The waiting task that an earlier instance has launched with this id, if there is one. */
+  #takeOver({ task_id, agent_id, state }: TaskStatus, driver: Driver): Entry | undefined {
+    const id = task_id.value
+    const [, name = id, attempt = '1'] = (!this.#byName.has(id) && /^(.*)\.(\d+)$/s.exec(id)) || []
+    const entry = this.#byName.get(name)
+    if (entry?.state !== 'WAITING' || entry.done) return undefined
+    entry.attempts = Math.max(entry.attempts, Number(attempt))
+    entry.taskId = id
+    entry.agentId = agent_id?.value
+    entry.state = state
+    this.#stopWaiting(entry)
+    this.#byId.set(id, entry)
+    this.#restOrWork(driver)
+    return entry
+  }
+
   #finish(entry: Entry, driver: Driver): void {
     entry.done = true
     this.#options.onProgress?.(entry)
-    if (--this.#left > 0) return
+    this.#left--
+    this.#endIfDone(driver)
+  }
+
+  #endIfDone(driver: Driver): void {
+    if (this.#left > 0 || this.#isDone) return
+    this.#isDone = true
     this.#restOrWork(driver)
-    this.#options.onDone?.(this.#all)
+    this.#options.onDone?.(this.#all, driver)
   }
 
   /** Requests offers only while tasks wait. */
@@ -373,18 +444,6 @@ function sumOf(requests: readonly Request[]): Request {
     volumes: requests.flatMap(({ volumes = [] }) => volumes),
     publish: requests.flatMap(({ publish = [] }) => publish),
   }
-}
-
-/** The ports belong to the first of its networks. */
-function withPorts(
-  { container }: Pick<TaskSpec, 'container'>,
-  port_mappings: PortMapping[],
-): ContainerInfo | undefined {
-  if (container === undefined || port_mappings.length === 0) return container
-  const [first, ...others] = container.network_infos ?? []
-  // An agent would skip an entry without a name, instead of saying that the ports need a network.
-  const usual = container.type === 'MESOS' && { name: 'host' }
-  return { ...container, network_infos: [{ ...usual, ...first, port_mappings }, ...others] }
 }
 
 function withVariables(check: HealthCheck, environment: Environment | undefined): HealthCheck {
