@@ -18,6 +18,7 @@ import {
   type RunTasks,
   StatusUpdate,
 } from '../../protocol/agent.ts'
+import { encode } from '../../protocol/codec.ts'
 import { LeaderFound } from '../../protocol/detector.ts'
 import type { Leader } from '../../protocol/leader.ts'
 import type { Payload } from '../../protocol/message.ts'
@@ -155,6 +156,13 @@ const behaviour = table<State, typeof messages, Args>({
     },
     ACKNOWLEDGE_OPERATION() {},
     FRAMEWORK_MESSAGE() {},
+    // Its tasks run nothing, so their files are empty.
+    SERVE_TASK_FILE(_state, { call, place, reply, format }, cx) {
+      const file = { size: 0, offset: 0, data: new Uint8Array(0), ended: true }
+      const content = call.type === 'READ_TASK_FILE' ? file : { entries: [] }
+      cx.publish(reply, encode({ place, ...content }, format))
+      cx.reply({})
+    },
     UPDATE_FRAMEWORK_INFO(state, { epoch, framework_info }, cx) {
       if (!obeys(state, epoch)) return
       for (const task of state.tasks?.values() ?? []) {
