@@ -23,6 +23,7 @@ import type { OperationStatus, TaskState, TaskStatus } from '../../protocol/v1/s
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { CallError } from '../runtime/call-error.ts'
 import type { Context } from '../runtime/index.ts'
+import { inputProblem } from './executor/values.ts'
 import type { KnownOperations } from './known-operations.ts'
 import type { KnownTasks } from './known-tasks.ts'
 import {
@@ -30,8 +31,9 @@ import {
   checkNeed,
   type Demand,
   demandOf,
-  documentOf,
+  documentsOf,
   type Need,
+  requestsFor,
   sameDemands,
   type Unsatisfiable,
 } from './needs.ts'
@@ -176,9 +178,11 @@ export class Driver {
     })
   }
 
-  /** Records the tasks of a launch, or returns why their ids cannot be used. */
+  /** Records the tasks of a launch, or returns why their input or ids cannot be used. */
   #record(launch: Launch): string | undefined {
     const { tasks } = launch
+    const wrongInput = tasks.map(inputProblem).find(Boolean)
+    if (wrongInput !== undefined) return wrongInput
     const ids = tasks.map((task) => idOf(task, 'task_id'))
     const isChecked = !this.#hasRawStatuses
     const taken = ids.find((id, at) => this.#reported.isTaken(id) || ids.indexOf(id) < at)
@@ -442,7 +446,7 @@ export class Driver {
 
   /** The last needs, for the next subscription. */
   get requests(): Request[] {
-    return this.#wantsWholeOffers ? [] : (this.#needs ?? []).map(documentOf)
+    return this.#wantsWholeOffers ? [] : documentsOf(this.#needs ?? [])
   }
 
   /**
@@ -457,7 +461,7 @@ export class Driver {
 
   #request(needs: readonly Need[], dryRun: boolean): void {
     const request = {
-      requests: needs.map(documentOf),
+      requests: documentsOf(needs),
       ...(dryRun ? { dry_run: true } : this.#wantsWholeOffers && { dry_run: true, waiting: true }),
     }
     this.#ask(this.#call('REQUEST', { request }), (reply) => {
@@ -470,7 +474,7 @@ export class Driver {
   #renewGang(needs: readonly Need[]): void {
     this.#cx.after('renew gang', RENEW_GANG_MS, () => {
       if (needs !== this.#needs || this.streamId === undefined) return
-      const request = { requests: needs.map(documentOf), dry_run: true, waiting: true }
+      const request = { requests: documentsOf(needs), dry_run: true, waiting: true }
       this.asTurn(() => this.call(this.#call('REQUEST', { request })))
       this.#renewGang(needs)
     })
@@ -494,10 +498,13 @@ export class Driver {
   #reportUnsatisfiable(needs: readonly Need[], reply: RequestReply & Partial<ErrorReply>): void {
     const { error, unsatisfiable = [] } = reply
     if (error !== undefined) this.#cx.log('error', 'request refused', { reason: error.message })
-    const all = unsatisfiable.flatMap(({ index, reason }) => {
-      const need = needs[index]
-      return need === undefined ? [] : [{ need, reason }]
-    })
+    const requests = unsatisfiable.length > 0 ? requestsFor(needs) : []
+    const all = unsatisfiable
+      .flatMap(({ index, reason }) => {
+        const need = requests[index]?.need
+        return need === undefined ? [] : [{ need, reason }]
+      })
+      .filter(({ need }, at, found) => need !== found[at - 1]?.need)
     if (all.length > 0) this.onUnsatisfiable?.(all)
   }
 

@@ -17,11 +17,13 @@ from ._files import TaskFiles
 from ._launches import Launch, Refusal
 from ._login import Login
 from ._messages import Document, log
-from ._offers import Need, Offer, OfferReader, request_for
+from ._needs import Need, requests_for
+from ._offers import Offer, OfferReader
 from ._old_tasks import OldTasks
 from ._questions import PASSING_SECONDS, Questions
 from ._session import Session
 from ._tasks import KnownTasks, Status, status_of
+from ._values import input_problem
 
 RECONCILE_PART = 1000
 OPEN_OPERATIONS = ("OPERATION_PENDING", "OPERATION_RECOVERING", "OPERATION_UNREACHABLE")
@@ -58,6 +60,10 @@ class Scheduler:
     def on_unsatisfiable(self, driver: Driver, need: Need, reason: str) -> Done:
         """No agent can ever run a task that you want."""
         log.warning("no agent can run a task: %s", reason)
+        return None
+
+    def on_message(self, driver: Driver, agent_id: str, executor_id: str, data: bytes) -> Done:
+        """An executor has sent a message."""
         return None
 
     def on_event(self, driver: Driver, event: Document) -> Done:
@@ -244,6 +250,11 @@ class Driver:
         self._tasks.note_kill(task_id, kill, self._session.now)
         self._session.send("KILL", kill)
 
+    def message(self, agent_id: str, executor_id: str, data: bytes | str) -> None:
+        """Sends bytes, or a text in UTF-8, to an executor, at most once."""
+        ids = {"agent_id": {"value": agent_id}, "executor_id": {"value": executor_id}}
+        self.call("MESSAGE", {**ids, "data": data.encode() if isinstance(data, str) else data})
+
     def call(self, kind: str, body: Document | None = None) -> None:
         """Sends any other call of the scheduler API, once. The log has a refusal."""
         if kind == "SUBSCRIBE":
@@ -269,7 +280,9 @@ class Driver:
             self._send_part(body)
 
     def _record(self, launch: Launch) -> str | None:
-        """Records the tasks of a launch, or returns why their ids cannot be used."""
+        """Records the tasks of a launch, or returns why their input or ids cannot be used."""
+        if wrong_input := next(filter(None, map(input_problem, launch.tasks)), None):
+            return wrong_input
         ids = [_launches.id_of(task, "task_id") for task in launch.tasks]
         for at, task_id in enumerate(ids):
             if self._tasks.is_taken(task_id) or task_id in ids[:at]:
@@ -309,17 +322,19 @@ class Driver:
         return {
             "framework_info": {**self._info, "id": {"value": self.framework_id}},
             "suppressed_roles": roles if self._wanted == {} else [],
-            "requests": [request_for(*each) for each in (self._wanted or {}).items()],
+            "requests": self._requests(),
             "compact_offers": {},
             "report_dropped_calls": True,
         }
+
+    def _requests(self) -> list[Document]:
+        return [*requests_for(*each) for each in (self._wanted or {}).items()]
 
     def _request(self, before: Mapping[Need, int]) -> None:
         if not self._wanted:
             self._session.send("SUPPRESS", {})
             return
-        requests = [request_for(*each) for each in self._wanted.items()]
-        self._session.send("REQUEST", {"requests": requests})
+        self._session.send("REQUEST", {"requests": self._requests()})
         # REVIVE clears the filters, so for the same needs it would only bring back declined offers.
         if any(count > before.get(need, 0) for need, count in self._wanted.items()):
             self.revive()
@@ -396,6 +411,11 @@ class Driver:
                 self._tasks.questions.repeat_unanswered()
                 self._operations.repeat_unanswered()
                 await _finished(scheduler.on_event(self, event))
+            case "MESSAGE":
+                message = event["message"]
+                sender = message["agent_id"]["value"], message["executor_id"]["value"]
+                await _finished(scheduler.on_message(self, *sender, message["data"]))
+                await _finished(scheduler.on_event(self, event))
             case "CALL_DROPPED":
                 _log_dropped(event["call_dropped"])
                 await _finished(scheduler.on_event(self, event))
@@ -440,11 +460,14 @@ class Driver:
 
     async def _on_answer(self, call: Document, answer: Document) -> None:
         kind, error = call["type"], answer.get("error", {})
+        reasons: dict[Need, str] = {}
         for each in answer.get("unsatisfiable", ()):
             request = call["request"]["requests"][each["index"]]
             for need in self._wanted or ():
-                if request == request_for(need, request.get("count")):
-                    await _finished(self._scheduler.on_unsatisfiable(self, need, each["reason"]))
+                if request in requests_for(need, request.get("count")):
+                    reasons.setdefault(need, each["reason"])
+        for need, reason in reasons.items():
+            await _finished(self._scheduler.on_unsatisfiable(self, need, reason))
         code = error.get("code")
         if kind == "ACCEPT" and code == "INVALID_MESSAGE":
             self._repeat_accept(call["accept"], error)

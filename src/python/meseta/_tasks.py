@@ -11,9 +11,11 @@ reported-tasks.ts in the JavaScript SDK has the same rules:
 import math
 from collections import OrderedDict
 from dataclasses import dataclass, replace
+from typing import Any
 
 from ._messages import Document
 from ._questions import PASSING_SECONDS, RUNNING_SECONDS, Questions
+from ._values import decode_value
 
 LOST = frozenset({"TASK_DROPPED", "TASK_GONE", "TASK_GONE_BY_OPERATOR", "TASK_LOST"})
 REPORTED_ENDS = frozenset({"TASK_FINISHED", "TASK_FAILED", "TASK_KILLED"})
@@ -37,6 +39,11 @@ class Status:
     """All fields of the TaskStatus."""
     was_lost: bool = False
     """Whether this is the real end of a task that was reported as lost before."""
+
+    @property
+    def result(self) -> Any:
+        """What the function of an executor has returned, in TASK_FINISHED."""
+        return decode_value(self.document)
 
     @property
     def is_terminal(self) -> bool:
