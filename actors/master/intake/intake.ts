@@ -94,6 +94,8 @@ const BATCH_TIMEOUT_MS = 10_000
 /** Drops are reported together, so that a flood of calls does not cause a flood of reports. */
 const DROPPED_MS = 500
 
+const PROBE = new TextEncoder().encode('{}')
+
 const messages = [NoteFramework, Measure] as const
 
 const behaviour = table<State, typeof messages, IntakeArgs>({
@@ -183,8 +185,17 @@ function isLimiting(tag: string): boolean {
   return tag === loginTags.member || tag === loginTags.restricted
 }
 
+/** With `{}`, a framework asks whether its broker reaches the leader. That is not a call, so no limit counts it. */
+function isProbe(data: Uint8Array): boolean {
+  return data.length === PROBE.length && PROBE.every((byte, at) => data[at] === byte)
+}
+
 function receive(state: State, delivery: Delivery, cx: Context): void {
   const { subject, data, reply, caller, callerTags } = delivery
+  if (reply !== undefined && subject !== state.subjects.masterCall && isProbe(data)) {
+    cx.publish(reply, PROBE)
+    return
+  }
   const call: RawCall = {
     subject,
     data,
