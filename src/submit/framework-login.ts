@@ -2,18 +2,48 @@
 import { spawn } from 'node:child_process'
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { resolve as absolute, join } from 'node:path'
 import { isatty } from 'node:tty'
 import type { Payload, Reply } from '../../protocol/message.ts'
 import type { LeaseLogin } from '../../protocol/work/logins.ts'
+import { localTokenFor, withToken } from '../adapters/nats/local-clusters.ts'
+import { presentServers } from '../adapters/nats/nats.ts'
 import { systemClock } from '../adapters/system/system-clock.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { onSignals } from '../base/signals.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
+import {
+  type ClusterClient,
+  type ConnectionOptions,
+  credentialsFileOf,
+  serversOf,
+} from '../cluster/connection.ts'
 import { keepLease, leaseTimeoutMs } from '../framework/leased-login.ts'
 import { advisedName } from './client.ts'
 
 type Wanted = NonNullable<Payload<typeof LeaseLogin>['lease_login']['framework']>
+
+/** Leads a program to the brokers that this command uses, wherever its settings come from. */
+export function connectionVariables(
+  options: ConnectionOptions,
+  env: NodeJS.ProcessEnv,
+): Record<string, string> {
+  const { nats_url, nats_ca, nats_cert, nats_key } = options
+  const credentialsFile = credentialsFileOf(options.nats_credentials)
+  const servers = presentServers({
+    servers: serversOf(nats_url),
+    ignoreClusterUpdates: options.nats_discovery === false,
+    ...(credentialsFile !== '' && { credentialsFile }),
+  })
+  // A bare NATS client cannot find the token of `meseta up` by itself.
+  const token = localTokenFor(nats_url, env)
+  return {
+    MESETA_NATS_URL: token === undefined ? servers.join(',') : withToken(nats_url, token),
+    MESETA_CLUSTER: options.cluster,
+    ...(nats_ca && { MESETA_NATS_CA: absolute(nats_ca) }),
+    ...(nats_cert && { MESETA_NATS_CERT: absolute(nats_cert) }),
+    ...(nats_key && { MESETA_NATS_KEY: absolute(nats_key) }),
+  }
+}
 
 /**
  * Resolves with the program's exit code, as a shell reports it.

@@ -82,7 +82,7 @@ export function connectFailed(
     message +=
       '. The broker of "meseta up" admits only the user who started it, and tasks with a login'
   else if (isUnreachable(cause) && isSecured)
-    message = `no NATS server answers at ${at} (${why}): check that the servers run, and that no firewall is in the way. If they have new addresses, put one into nats_url`
+    message = `no NATS server answers at ${at} (${why}): check that the servers run, and that no firewall is in the way. If they have new addresses, put one into nats_url or MESETA_NATS_URL`
   else if (isUnreachable(cause))
     message = `no NATS server answers at ${at} (${why}): start one with "nats-server", or give the address of one that runs`
   else if (codeOf(cause) === 'NO_GREETING')
@@ -95,12 +95,12 @@ export function connectFailed(
 function adviceFor(cause: unknown): string {
   const why = reasonOf(cause)
   if (/client certificate|alert (?:bad cert|cert|unknown ca|handshake failure)/.test(why))
-    return 'give a client certificate that it trusts, with --nats-cert and --nats-key'
+    return 'give a client certificate that it trusts, with --nats-cert and --nats-key, or MESETA_NATS_CERT and MESETA_NATS_KEY'
   if (codeOf(cause) === 'CERT_NOT_YET_VALID') return 'check the clock of this host'
   if (codeOf(cause) === 'CERT_HAS_EXPIRED')
     return "renew the server's certificate, or check the clock of this host"
   if (isUntrusted(cause))
-    return "give the authority that signed the server's certificate, with --nats-ca"
+    return "give the authority that signed the server's certificate, with --nats-ca or MESETA_NATS_CA"
   if (/maximum.*connections/i.test(why)) return 'raise the limit in its configuration'
   return 'check the credentials and the TLS settings'
 }

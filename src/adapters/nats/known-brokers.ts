@@ -70,6 +70,12 @@ export class KnownBrokers {
     return [...new Set([present, absent, this.#given].flatMap(shuffled))]
   }
 
+  /** Those that the servers have named, the most likely first. Empty unless it follows them. */
+  get learned(): string[] {
+    const { present = [], absent = [] } = this.#followed ?? {}
+    return [...present, ...absent]
+  }
+
   /** @throws Error FORMER_GENERATION */
   admit({ server_name }: Greeting): void {
     if ((generationOfBroker(server_name) ?? 0) >= this.#generation) return

@@ -54,6 +54,7 @@ import type {
 } from './nats-client.ts'
 import { RefusedSubscriptions } from './refused-subscriptions.ts'
 import { checkPublication, checkSubscription } from './subject.ts'
+import { readUserToken, tokenIn } from './user-token.ts'
 
 export { isUnreachable }
 
@@ -164,13 +165,37 @@ export function natsTransport(given: NatsTransportOptions): Transport {
             (isFirst && mayBeBusy(cause)) || performance.now() + reconnectWaitMs < deadline
           if (isUnreachable(cause) && (await known?.search())) continue
           const triesAgain = mayBeReload(cause) ? retries-- > 0 : patient && isTemporary(cause)
+          const isSecured = ofClient.tls?.ca !== undefined
           if (!triesAgain)
-            throw connectFailed(options.servers, cause, ofClient.tls?.ca !== undefined)
+            throw expiredLogin(options, cause) ?? connectFailed(options.servers, cause, isSecured)
         }
         await pause(reconnectWaitMs)
       }
     },
   }
+}
+
+/** The brokers to pass on to a program with another login, which lacks what this one has learned. */
+export function presentServers(options: NatsTransportOptions): readonly string[] {
+  const learned = knownBrokersOf(options, tlsOf(options))?.learned ?? []
+  return learned.length > 0 ? learned.map((address) => `tls://${address}`) : options.servers
+}
+
+function knownBrokersOf(
+  { credentialsFile, servers, ignoreClusterUpdates }: NatsTransportOptions,
+  tls: NatsClientOptions['tls'],
+): KnownBrokers | undefined {
+  const follows = credentialsFile && tls?.ca && servers.length > 0 && !ignoreClusterUpdates
+  return follows ? new KnownBrokers(credentialsFile, servers, () => tls.ca!) : undefined
+}
+
+/** A broker refuses an expired login like any other. */
+function expiredLogin({ credentialsFile }: NatsTransportOptions, cause: unknown) {
+  if (credentialsFile === undefined || isUnreachable(cause)) return undefined
+  const { exp } = readUserToken(tokenIn(attempt(() => readFileSync(credentialsFile, 'utf8')) ?? ''))
+  if (!exp || exp * 1000 > Date.now()) return undefined
+  const message = `the credentials in ${credentialsFile} have expired: get new ones`
+  return new TransportError('CONNECT_FAILED', message, { cause })
 }
 
 function withDefaultServers(options: NatsTransportOptions): NatsTransportOptions {
@@ -198,12 +223,11 @@ function clientOptions(
   }
   if (nkeySeed) authenticators.push(nkeyAuthenticator(nkeySeed))
   const tls = tlsOf(options)
-  const follows = credentialsFile && tls?.ca && servers.length > 0 && !options.ignoreClusterUpdates
   return {
     name,
     servers: addresses.map(({ address }) => address),
     ignoreClusterUpdates: options.ignoreClusterUpdates ?? false,
-    known: follows ? new KnownBrokers(credentialsFile, servers, () => tls.ca!) : undefined,
+    known: knownBrokersOf(options, tls),
     authenticators: replacement ? [credsAuthenticator(replacement)] : authenticators,
     user,
     pass,

@@ -6,7 +6,6 @@ import {
   Teardown,
 } from '../../../protocol/operator/index.ts'
 import { loginKinds } from '../../../protocol/task-logins.ts'
-import { localTokenFor, withToken } from '../../adapters/nats/local-clusters.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import { findAgent } from '../../cluster/agents.ts'
@@ -25,7 +24,7 @@ import { offerGrantsOf } from '../../cluster/offer-grants.ts'
 import * as option from '../../settings/option.ts'
 import { outputSettings, yesSetting } from '../../settings/shared-settings.ts'
 import { roleSetting } from '../../submit/client.ts'
-import { runWithLogin } from '../../submit/framework-login.ts'
+import { connectionVariables, runWithLogin } from '../../submit/framework-login.ts'
 import { amountsOf, amountsText, number } from '../../terminal/amounts.ts'
 import { droppedCallFacts } from '../../terminal/dropped-calls.ts'
 import { failureFacts, lendingFacts } from '../../terminal/lending.ts'
@@ -61,10 +60,7 @@ const run = clusterCommand({
       throw usage(`--login: '${unknown}' must be one of ${loginKinds.join(', ')}`)
     const login = loginKinds.filter((kind) => given.includes(kind))
     const framework = { login, ...(options.user !== '' && { user: options.user }) }
-    // A bare NATS client cannot find the token of `meseta up` by itself.
-    const token = localTokenFor(options.nats_url, terminal.env)
-    const url = token === undefined ? options.nats_url : withToken(options.nats_url, token)
-    const env = { ...terminal.env, MESETA_NATS_URL: url }
+    const env = { ...terminal.env, ...connectionVariables(options, terminal.env) }
     return runWithLogin(client, name, framework, words, env)
   },
 })
