@@ -1,12 +1,17 @@
 /** Runs a scheduler on its own node: everything that a framework's program needs. */
 
-import { defaultCluster } from '../../protocol/subjects.ts'
+import {
+  clusterNameProblem,
+  defaultCluster,
+  newFramework,
+  subjects,
+} from '../../protocol/subjects.ts'
 import { systemPorts } from '../adapters/index.ts'
 import { splitAddresses } from '../adapters/nats/address.ts'
 import { findLocalCluster } from '../adapters/nats/local-clusters.ts'
 import { natsTransport } from '../adapters/nats/nats.ts'
 import { type TlsFiles, tlsOption } from '../adapters/nats/tls-files.ts'
-import { type Ports, startNode } from '../runtime/index.ts'
+import { type Ports, startNode, type Transport, TransportError } from '../runtime/index.ts'
 import { CallError, type Driver } from './driver.ts'
 import { readLogin, underLogin } from './login.ts'
 import {
@@ -16,10 +21,12 @@ import {
   scheduler,
 } from './scheduler.ts'
 
+const defaultServer = 'nats://127.0.0.1:4222'
+
 /** Where the cluster is. */
 export interface ClusterOptions {
-  /** Broker addresses. Default: `MESETA_NATS_URL` (comma-separated), else your `meseta up`, else `nats://127.0.0.1:4222`. */
-  readonly servers?: readonly string[]
+  /** Broker addresses, also separated by commas. Default: `MESETA_NATS_URL`, else your `meseta up`, else `nats://127.0.0.1:4222`. */
+  readonly servers?: string | readonly string[]
   /**
    * Path of a credentials file, read again at each login. Default: `MESETA_NATS_CREDENTIALS`; none if `servers` are
    * given.
@@ -70,10 +77,7 @@ export interface Connected {
  * })
  */
 export async function connectScheduler(options: SchedulerConnectOptions): Promise<Connected> {
-  const found = withLocalCluster(options)
-  const { ports, cluster } = clusterOf(found)
-  const login = options.ports ? undefined : await readLogin(ports, credentialsOf(found, ports))
-  const allowed = await underLogin(options, login, ports, cluster)
+  const { ports, cluster, login, allowed } = await prepare(options)
   let settle: { resolve(): void; reject(error: unknown): void } | undefined
   const ended = new Promise<void>((resolve, reject) => {
     settle = { resolve, reject }
@@ -126,6 +130,7 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
     void leave().then(() => (error ? settle?.reject(error) : settle?.resolve()))
   })
   const close = async () => {
+    driver?.disconnect()
     await leave()
     settle?.resolve()
   }
@@ -151,44 +156,70 @@ function noting(callbacks: SchedulerCallbacks, note: (error: unknown) => void): 
   })
 }
 
-/** The options with their defaults. */
+/**
+ * The options with their defaults.
+ * @throws TransportError `CONNECT_FAILED` if one cannot be used
+ */
 export function clusterOf(options: ClusterOptions): {
   readonly ports: Ports
   readonly cluster: string
 } {
-  const { cluster, ports: given, ...broker } = withLocalCluster(options)
-  const ports = given ?? realPorts(broker)
-  return { ports, cluster: cluster ?? ports.host.env().MESETA_CLUSTER ?? defaultCluster }
+  const { ports, cluster } = options
+  if (ports !== undefined)
+    return { ports, cluster: cluster || ports.host.env().MESETA_CLUSTER || defaultCluster }
+  const brokers = brokersOf(options)
+  const transport = transportTo(brokers)
+  return { ports: systemPorts({ transport, log: { level: 'warn' } }), cluster: brokers.cluster }
 }
 
-/** The user's `meseta up`, unless the program or its environment names a broker or a login. */
-function withLocalCluster(options: ClusterOptions): ClusterOptions {
-  const { ports, servers, credentialsFile, tls } = options
-  const { env } = process
-  const variables = ['URL', 'CREDENTIALS', 'CA', 'CERT'].map((name) => env[`MESETA_NATS_${name}`])
-  if ([ports, servers, credentialsFile, tls, ...variables].some(Boolean)) return options
-  const local = findLocalCluster(options.cluster ?? (env.MESETA_CLUSTER || undefined))
-  if (local === undefined) return options
-  const login = local.nats_credentials && { credentialsFile: local.nats_credentials }
-  return { cluster: local.cluster, servers: splitAddresses(local.nats_url), ...login }
+/** Where the cluster is and how to log in, from all sources. */
+interface Brokers {
+  readonly cluster: string
+  readonly servers: readonly string[]
+  readonly credentialsFile: string | undefined
+  readonly tls: TlsFiles
 }
 
-function realPorts(options: ClusterOptions): Ports {
-  const { servers, tls } = options
-  // The environment is a port too, so the transport is replaced once that can be read.
-  const ports = systemPorts({ transport: natsTransport({ servers: [] }), log: { level: 'warn' } })
-  const env = servers === undefined ? ports.host.env() : {}
-  const files = { ca: env.MESETA_NATS_CA, cert: env.MESETA_NATS_CERT, key: env.MESETA_NATS_KEY }
-  const credentialsFile = credentialsOf(options, ports)
-  const transport = natsTransport({
-    servers: servers ?? splitAddresses(env.MESETA_NATS_URL ?? ''),
-    search: {},
-    ...tlsOption(tls ?? files),
+/** An empty option or variable counts as absent. `src/python/meseta/_login.py` has the same rules. */
+function brokersOf(options: ClusterOptions): Brokers {
+  const given = splitAddresses([options.servers ?? []].flat().join(','))
+  // The login in the environment is meant for its brokers, and must not reach others.
+  const env = given.length > 0 ? {} : process.env
+  const servers = given.length > 0 ? given : splitAddresses(env.MESETA_NATS_URL ?? '')
+  const credentialsFile = options.credentialsFile || env.MESETA_NATS_CREDENTIALS || undefined
+  const { MESETA_NATS_CA: ca, MESETA_NATS_CERT: cert, MESETA_NATS_KEY: key } = env
+  const tls = options.tls ?? { ca, cert, key }
+  const cluster = options.cluster || process.env.MESETA_CLUSTER || undefined
+  const problem = cluster && clusterNameProblem(cluster)
+  if (problem) throw new TransportError('CONNECT_FAILED', problem)
+  const isNamed = [...servers, credentialsFile, tls.ca, tls.cert, tls.key].some(Boolean)
+  const local = isNamed ? undefined : findLocalCluster(cluster)
+  if (local !== undefined) {
+    const { nats_url, nats_credentials } = local
+    const found = { servers: splitAddresses(nats_url), credentialsFile: nats_credentials }
+    return { ...found, cluster: local.cluster, tls }
+  }
+  const addresses = servers.length > 0 ? servers : [defaultServer]
+  return { cluster: cluster ?? defaultCluster, servers: addresses, credentialsFile, tls }
+}
+
+/** @param subject on which only the leader answers */
+function transportTo({ servers, credentialsFile, tls }: Brokers, subject?: string): Transport {
+  return natsTransport({
+    servers,
+    search: { subject },
+    ...tlsOption(tls),
     ...(credentialsFile && { credentialsFile }),
   })
-  return { ...ports, transport }
 }
 
-function credentialsOf({ servers, credentialsFile }: ClusterOptions, { host }: Ports) {
-  return credentialsFile ?? (servers === undefined ? host.env().MESETA_NATS_CREDENTIALS : undefined)
+/** The options that the login allows, and ports whose connection follows the leader. */
+async function prepare(options: SchedulerConnectOptions) {
+  const { ports, cluster } = clusterOf(options)
+  const brokers = options.ports ? undefined : brokersOf(options)
+  const login = await readLogin(ports, brokers?.credentialsFile)
+  const allowed = await underLogin(options, login, ports, cluster)
+  const subject = subjects(cluster).frameworkCall(allowed.framework.id?.value ?? newFramework)
+  const transport = brokers ? transportTo(brokers, subject) : ports.transport
+  return { ports: { ...ports, transport }, cluster, login, allowed }
 }

@@ -8,7 +8,7 @@ import { readUserToken, tokenIn, type UserToken } from '../adapters/nats/user-to
 import { CallError, type Ports } from '../runtime/index.ts'
 import type { SchedulerOptions } from './callbacks.ts'
 
-export function isMultiRole({ capabilities = [] }: FrameworkInfo): boolean {
+export function isMultiRole({ capabilities = [] }: Pick<FrameworkInfo, 'capabilities'>): boolean {
   return capabilities.some(({ type }) => type === 'MULTI_ROLE')
 }
 
@@ -26,30 +26,34 @@ export async function underLogin(
   ports: Ports,
   cluster: string,
 ): Promise<SchedulerOptions> {
-  const { framework } = options
   if (login?.tags.includes(loginTags.member)) {
     const message = `the member ${login.name} needs a login for her framework: start it with "meseta framework run NAME -- COMMAND"`
     throw new CallError('DENIED', message, '')
   }
-  if (framework.id !== undefined) return options
-  const ofTask = asTask(framework, ports.host.env())
-  if (ofTask !== undefined) return { reuseId: true, ...options, framework: ofTask }
-  if (login === undefined || (await mayChooseId(ports, cluster))) return options
-  return { reuseId: true, ...options, framework: { ...framework, id: { value: login.name } } }
+  const env = ports.host.env()
+  const framework = inTask(options.framework, env)
+  if (framework.id !== undefined) return { ...options, framework }
+  const fixed = async () => (login && !(await mayChooseId(ports, cluster)) ? login.name : undefined)
+  const id = env[frameworkVariables.id] || (await fixed())
+  if (id === undefined) return { ...options, framework }
+  return { reuseId: true, ...options, framework: { ...framework, id: { value: id } } }
 }
 
-/** The login of a task is for one id and one role, so these are the defaults there. */
-function asTask(
-  framework: FrameworkInfo,
+/** The login of a task is for one role, so that is the default there. */
+function inTask(
+  framework: SchedulerOptions['framework'],
   env: Readonly<Record<string, string | undefined>>,
-): FrameworkInfo | undefined {
-  const [id, role] = [env[frameworkVariables.id], env[frameworkVariables.role]]
-  if (!id || !role) return undefined
+): SchedulerOptions['framework'] {
+  const [role, owner] = [env[frameworkVariables.role], env[frameworkVariables.owner]]
   const hasRole = framework.role !== undefined || framework.roles !== undefined
-  const own = hasRole ? {} : isMultiRole(framework) ? { roles: [role] } : { role }
-  const owner = env[frameworkVariables.owner]
-  const labels = [...(framework.labels?.labels ?? []), { key: ownerLabel, value: owner ?? '' }]
-  return { ...framework, id: { value: id }, ...own, ...(owner && { labels: { labels } }) }
+  const own = !role || hasRole ? {} : isMultiRole(framework) ? { roles: [role] } : { role }
+  if (!owner) return { ...framework, ...own }
+  const others = framework.labels?.labels?.filter(({ key }) => key !== ownerLabel) ?? []
+  return {
+    ...framework,
+    ...own,
+    labels: { labels: [...others, { key: ownerLabel, value: owner }] },
+  }
 }
 
 /** A token does not say whether it is an operator's or a framework's. Only the broker knows. */
