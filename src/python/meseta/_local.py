@@ -4,8 +4,8 @@ import contextlib
 import json
 import os
 from pathlib import Path
-from urllib.parse import urlsplit
 
+from ._addresses import Address, split_addresses, valid_addresses
 from ._messages import Document
 
 SUDO_RECORDS = Path("/var/run/meseta-up")
@@ -19,22 +19,22 @@ def find_local_cluster(name: str | None) -> Document | None:
     return next(iter(named if name else named + running), None)
 
 
-def local_cluster_at(server: str) -> tuple[str, Document] | None:
-    """The cluster with a broker there, and that broker's own address."""
-    url = urlsplit(server)
-    if url.hostname in ("127.0.0.1", "localhost"):
-        for record in _running():
-            for address in record["nats_url"].split(","):
-                if urlsplit(address).port == (url.port or 4222):
-                    return address, record
+def local_cluster_at(address: Address) -> Document | None:
+    """The cluster that has a broker at this address."""
+    for record in _running() if address.host == "127.0.0.1" else ():
+        if address in valid_addresses(split_addresses(record["nats_url"])):
+            return record
     return None
 
 
 def _running() -> list[Document]:
     directories = (_up_directory() / ".running", SUDO_RECORDS)
+    paths = [path for directory in directories for path in directory.glob("*.json")]
+    # The nodes of a cluster find their record this way, whatever their home is.
+    paths += [Path(named)] if (named := os.environ.get("MESETA_UP_RECORD")) else []
     records = []
-    for path in (path for directory in directories for path in directory.glob("*.json")):
-        with contextlib.suppress(OSError, ValueError, KeyError):
+    for path in paths:
+        with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
             record = _read_own(path)
             if record and record["scope"] == _own_scope() and _is_running(record):
                 records.append(record)

@@ -21,7 +21,7 @@ TEARDOWN_SECONDS = 60
 HEARTBEATS_MISSED = 3
 EARLY_MAX = 10_000
 # SUBSCRIBE would fail again after these errors.
-FINAL_ERRORS = {"DENIED", "FRAMEWORK_REMOVED", "INVALID_FRAMEWORK", "INVALID_MESSAGE"}
+FINAL_ERRORS = {"DENIED", "INVALID_FRAMEWORK", "INVALID_MESSAGE", "UNSUPPORTED_CALL"}
 NO_LEADER = {"error": {"code": "NO_LEADER", "message": "no master answers"}}
 
 
@@ -130,6 +130,11 @@ class Session:
                 _, call = self._unanswered.pop(arrival.number)
                 # The broker answers with an empty message if no master listens.
                 self._on_answer(call, decode(arrival.data) if arrival.data else NO_LEADER)
+            # Permissions that were right once may be wrong for a moment.
+            case "denied" if self._epoch == 0:
+                self._fail("DENIED", f"the broker reports a {arrival.data.decode()}")
+            case "denied" if self._phase is not Phase.OFFLINE:
+                self.lose(arrival.data.decode())
             case "connected":
                 self._subscribe()
             case "interrupted":
@@ -158,15 +163,19 @@ class Session:
         self._phase = Phase.SUBSCRIBING
         self._early.clear()
         # Later, reuse_id would undo a teardown by an operator.
-        self.send("SUBSCRIBE", {**self._subscription(), "reuse_id": self._epoch == 0})
+        body = {"reuse_id": True, **self._subscription()}
+        self.send("SUBSCRIBE", body if self._epoch == 0 else {**body, "reuse_id": False})
 
     def _ask_for_teardown(self) -> None:
         if self._teardown_until is None:
             return
-        if self.now > self._teardown_until:
+        # A new framework that no master has admitted has no task to wait for.
+        if self._broker.is_id_new and self._epoch == 0 and self._phase is not Phase.SUBSCRIBING:
+            self._phase = Phase.ENDED
+        elif self.now > self._teardown_until:
             message = "no master has confirmed the teardown, so the tasks may still run"
             raise MesetaError("NO_LEADER", message)
-        if not any(call["type"] == "TEARDOWN" for _, call in self._unanswered.values()):
+        elif not any(call["type"] == "TEARDOWN" for _, call in self._unanswered.values()):
             self.send("TEARDOWN", None)
 
     def _on_answer(self, call: Document, answer: Document) -> None:
