@@ -22,14 +22,13 @@ export async function start(puppet: Puppet, args: Start): Promise<void> {
     },
   }
   puppet.callbacks = { ...defaults, ...puppet.callbacks }
-  const user = process.env.MESETA_FRAMEWORK_USER || 'nobody'
   const connecting = connectScheduler({
     ...(servers !== undefined && { servers }),
     ...(credentials !== undefined && { credentialsFile: credentials }),
     ...(cluster !== undefined && { cluster }),
     ...javascript,
     framework: {
-      ...{ name: 'puppet', user, ...(id && { id: { value: id } }), ...(role && { role }) },
+      ...{ name: 'puppet', ...(id && { id: { value: id } }), ...(role && { role }) },
       ...javascript.framework,
     },
     callbacks: puppet.callbacks,
