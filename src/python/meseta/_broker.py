@@ -1,6 +1,7 @@
 """A framework's use of its connection. It sends calls in order, and queues all that arrives."""
 
 import asyncio
+import itertools
 import uuid
 from typing import Literal, NamedTuple
 
@@ -29,6 +30,8 @@ class Broker:
         self._cluster = cluster
         self._connection = Connection(login, "framework", self._subscribe)
         self._inbox = self._call_subject = ""
+        self._requests: dict[int, asyncio.Future[bytes]] = {}
+        self._request_numbers = itertools.count(-1, -1)
 
     @property
     def max_payload(self) -> int:
@@ -52,6 +55,14 @@ class Broker:
             raise ValueError(f"the call has {len(data)} bytes, but the broker's limit is {limit}")
         reply = "" if number is None else f"{self._inbox}.{number}"
         self._connection.publish(self._call_subject, data, reply)
+
+    def request(self, data: bytes) -> asyncio.Future[bytes]:
+        """Sends a call whose answer bypasses `arrivals`. Cancel the result if none comes."""
+        number = next(self._request_numbers)
+        self.send(data, number)
+        answer = self._requests[number] = asyncio.get_running_loop().create_future()
+        answer.add_done_callback(lambda _: self._requests.pop(number))
+        return answer
 
     async def flush(self) -> None:
         await self._connection.flush()
@@ -103,4 +114,7 @@ class Broker:
 
     async def _on_answer(self, message: Msg) -> None:
         number = int(message.subject.rpartition(".")[2])
-        self.arrivals.put_nowait(Arrival("answer", message.data, number))
+        if number >= 0:
+            self.arrivals.put_nowait(Arrival("answer", message.data, number))
+        elif (answer := self._requests.get(number)) and not answer.done():
+            answer.set_result(message.data)
