@@ -12,7 +12,8 @@ async def start(puppet, *, env, python=None, javascript=None, **options):
     os.environ.update(env)
 
     def on_update(driver, status):
-        puppet.emit("update", **status.document, task=status.task_id)
+        late = {"was_lost": True} if status.was_lost else {}
+        puppet.emit("update", **status.document, **late, task=status.task_id)
 
     def on_offers(driver, offers):
         for offer in offers:
