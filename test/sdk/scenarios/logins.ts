@@ -183,7 +183,7 @@ topic.scenario(
     const start = { servers: (await plainCluster()).servers, id: `again-${sdk.language}` }
     const reusing = (is: boolean) => ({ javascript: { reuseId: is }, python: { reuse_id: is } })
     await subscribes(sdk, start)
-    await fails(sdk, { ...start, ...reusing(false) }, /again-/, 'FRAMEWORK_REMOVED')
+    await fails(sdk, { ...start, ...reusing(false) }, /has been removed/, 'FRAMEWORK_REMOVED')
     await subscribes(sdk, { ...start, ...reusing(true) })
   },
 )
