@@ -6,16 +6,9 @@
 import { decode } from '../../protocol/codec.ts'
 import { shortenIds } from '../../protocol/compact-offers.ts'
 import type { ErrorReply } from '../../protocol/errors.ts'
-import { executorOf, type Launch, launchProblem } from '../../protocol/launches.ts'
-import {
-  type Call,
-  type CallOf,
-  type RequestReply,
-  validateCall,
-} from '../../protocol/scheduler.ts'
+import type { Call, CallOf, RequestReply } from '../../protocol/scheduler.ts'
 import { seriesEncoder } from '../../protocol/series/index.ts'
 import { excessText } from '../../protocol/sizes.ts'
-import { usesVolume } from '../../protocol/task-volumes.ts'
 import type { KillPolicy } from '../../protocol/v1/command.ts'
 import type { Filters, Request } from '../../protocol/v1/framework.ts'
 import type { InverseOffer, Offer, OfferOperation } from '../../protocol/v1/offer.ts'
@@ -23,9 +16,9 @@ import type { OperationStatus, TaskState, TaskStatus } from '../../protocol/v1/s
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { CallError } from '../runtime/call-error.ts'
 import type { Context } from '../runtime/index.ts'
-import { inputProblem } from './executor/values.ts'
 import type { KnownOperations } from './known-operations.ts'
 import type { KnownTasks } from './known-tasks.ts'
+import { Launcher } from './launcher.ts'
 import {
   asksForMore,
   checkNeed,
@@ -37,15 +30,6 @@ import {
   sameDemands,
   type Unsatisfiable,
 } from './needs.ts'
-import {
-  type Accept,
-  excessOf,
-  idOf,
-  type Refusal,
-  refusalsOf,
-  statusesOf,
-  without,
-} from './refusals.ts'
 import type { ReportedTasks } from './reported-tasks.ts'
 import { TaskFiles } from './task-files.ts'
 
@@ -83,6 +67,7 @@ export class Driver {
   readonly #tasks: KnownTasks
   readonly #operations: KnownOperations
   readonly #reported: ReportedTasks
+  readonly #launcher: Launcher
   readonly #roles: readonly string[]
   #needs: readonly Need[] | undefined
   /** The needs of `want`, until the author suppresses or revives by hand. */
@@ -92,7 +77,6 @@ export class Driver {
   #unanswered: Need[] | undefined
   #wantsWholeOffers = false
   #hasRawStatuses = false
-  #refusals = 0
   #turn = false
   #enter: RunInTurn | undefined
   #ended = false
@@ -117,6 +101,7 @@ export class Driver {
     this.files = new TaskFiles({ cx, frameworkId, callSubject, inTurn: (run) => this.inTurn(run) })
     this.#tasks = tasks
     this.#operations = operations
+    this.#launcher = this.#newLauncher()
   }
 
   /** Known tasks that have not ended. */
@@ -167,85 +152,22 @@ export class Driver {
     this.call(this.#call('ACCEPT', { accept }))
   }
 
-  #accept(given: Accept): void {
-    if (this.ended) return
-    this.#unanswered = undefined
-    const namesakes = refusalsOf(given, (launch) => this.#record(launch))
-    const call = this.#refuse(given, namesakes, false)
-    this.inTurn(() => {
-      if (validateCall(call).ok) this.#sendAccept(call)
-      else this.#sendMalformed(this.#refuse(call, refusalsOf(call, launchProblem)))
+  #newLauncher(): Launcher {
+    return new Launcher({
+      cx: this.#cx,
+      callSubject: this.#callSubject,
+      tasks: this.#tasks,
+      reported: () => (this.#hasRawStatuses ? undefined : this.#reported),
+      inTurn: (run) => this.inTurn(run),
+      encode: (call) => this.#encode(call),
+      ask: (call, onMalformed) =>
+        this.#ask(call, ({ error }) => {
+          if (error?.code === 'INVALID_MESSAGE') onMalformed(error.message)
+        }),
+      report: (status, isKnown) => {
+        if (!this.ended) this.asTurn(() => this.onRefusal?.(status, isKnown))
+      },
     })
-  }
-
-  /** Records the tasks of a launch, or returns why their input or ids cannot be used. */
-  #record(launch: Launch): string | undefined {
-    const { tasks } = launch
-    const wrongInput = tasks.map(inputProblem).find(Boolean)
-    if (wrongInput !== undefined) return wrongInput
-    const ids = tasks.map((task) => idOf(task, 'task_id'))
-    const isChecked = !this.#hasRawStatuses
-    const taken = ids.find((id, at) => this.#reported.isTaken(id) || ids.indexOf(id) < at)
-    if (isChecked && taken !== undefined)
-      return `task.task_id: '${taken}' belongs to a task that may still run; choose a new id`
-    for (const [at, task] of tasks.entries()) {
-      this.#tasks.launched(ids[at]!, idOf(task, 'agent_id'), this.#cx.monotonic())
-      if (isChecked) this.#reported.launched(ids[at]!, usesVolume(task, executorOf(launch)))
-    }
-    return undefined
-  }
-
-  /** The rest of a call without its malformed tasks. Only the master can judge other parts. */
-  #sendMalformed(call: Accept): void {
-    if (validateCall(call).ok) {
-      this.#sendAccept(call)
-      return
-    }
-    // The master drops a malformed call in silence, unless it is a request. A newer master may accept it.
-    this.#ask(call, ({ error }) => {
-      if (error?.code === 'INVALID_MESSAGE') this.#dropAccept(call, error.message)
-    })
-  }
-
-  #sendAccept(call: Accept): void {
-    const limit = this.#cx.maxPayload
-    let data = this.#encode(call)
-    if (data.length > limit) {
-      const excess = excessOf(call, limit)
-      const rest = this.#refuse(call, excess)
-      // The dropped tasks need the rest of the offer again.
-      const isDropped = excess.some(({ state }) => state === 'TASK_DROPPED')
-      const filters = isDropped && { filters: { refuse_seconds: 0 } }
-      data = this.#encode({ ...rest, accept: { ...rest.accept, ...filters } })
-      if (data.length > limit) {
-        this.#dropAccept(rest, `the call has ${excessText(data.length, limit)}`)
-        return
-      }
-    }
-    this.#cx.publish(this.#callSubject, data)
-  }
-
-  #dropAccept(call: Accept, message: string): void {
-    this.#cx.log('error', 'failed to accept offers', { reason: message })
-    this.call(this.#call('DECLINE', { decline: { offer_ids: call.accept.offer_ids ?? [] } }))
-    this.#refuse(
-      call,
-      refusalsOf(call, () => message),
-    )
-  }
-
-  /** Returns the call without these launches. The author learns of them after the current callback. */
-  #refuse(call: Accept, refusals: readonly Refusal[], areKnown = true): Accept {
-    if (refusals.length === 0) return call
-    const statuses = refusals.flatMap(statusesOf)
-    const report = () => {
-      for (const status of statuses) if (!this.ended) this.onRefusal?.(status, areKnown)
-    }
-    this.inTurn(() => this.#cx.after(`refusal ${++this.#refusals}`, 0, () => this.asTurn(report)))
-    return without(
-      call,
-      refusals.map(({ launch }) => launch),
-    )
   }
 
   /** Launches tasks on offers of one agent. Declines the rest with `filters`. */
@@ -383,6 +305,8 @@ export class Driver {
 
   /** The scheduler calls this itself. Only answers that are news reach `update`. */
   askAbout(tasks: NonNullable<CallOf<'RECONCILE'>['reconcile']['tasks']>): void {
+    if (this.ended) return
+    this.#unanswered = undefined
     this.#publish(this.#call('RECONCILE', { reconcile: { tasks } }))
   }
 
@@ -513,9 +437,11 @@ export class Driver {
    * @throws RangeError for a message to an executor that exceeds the broker's limit
    */
   call(call: Call): void {
+    if (this.ended) return
+    if (call.type !== 'ACKNOWLEDGE') this.#unanswered = undefined
     if (call.type === 'RECONCILE') this.#reported.asked()
     if (call.type === 'MESSAGE') this.#checkSize(call)
-    if (call.type === 'ACCEPT') this.#accept(call)
+    if (call.type === 'ACCEPT') this.#launcher.accept(call)
     else this.#publish(call)
   }
 
@@ -525,8 +451,6 @@ export class Driver {
   }
 
   #publish(call: Call): void {
-    if (this.ended) return
-    if (call.type !== 'ACKNOWLEDGE') this.#unanswered = undefined
     this.inTurn(() => this.#cx.publish(this.#callSubject, this.#encode(call)))
   }
 

@@ -1,12 +1,10 @@
-/**
- * Takes the launches out of an ACCEPT that would make the whole call fail: malformed ones, and those
- * that do not fit into a message. Their tasks get a final status from the SDK.
- */
-import { encode } from '../../protocol/codec.ts'
-import { fieldOf, type Launch, launchesIn } from '../../protocol/launches.ts'
+/** Finds the launches of an ACCEPT that cannot be sent: wrong ones, and those that do not fit into a message. */
+import { decode, encode } from '../../protocol/codec.ts'
+import { fieldOf, type Launch, launchesIn, launchProblem } from '../../protocol/launches.ts'
 import type { CallOf } from '../../protocol/scheduler.ts'
 import { clipped } from '../../protocol/sizes.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
+import { inputProblem } from './executor/values.ts'
 
 export type Accept = CallOf<'ACCEPT'>
 
@@ -37,20 +35,42 @@ export function refusalsOf(
   })
 }
 
+/** A mistake that the master would not report for the tasks. */
+export function mistakeIn({ accept }: Accept, launch: Launch): string | undefined {
+  const type = launch.task === undefined ? 'LAUNCH_GROUP' : 'LAUNCH'
+  if (accept.operations?.[launch.operation]?.type !== type) return `operation.type: must be ${type}`
+  return launch.tasks.map(inputProblem).find(Boolean)
+}
+
+/** Why the master would drop a call with this launch. */
+export function formProblem(launch: Launch): string | undefined {
+  const unsendable = (why: unknown) =>
+    `the ${nounOf(launch)} has a value that cannot be sent: ${why}`
+  try {
+    const decoded = decode(encode(launch.document))
+    return launchProblem(launch) ?? (decoded.ok ? undefined : unsendable(decoded.error))
+  } catch (error) {
+    return unsendable(error)
+  }
+}
+
+function nounOf({ task }: Launch): string {
+  return task === undefined ? 'group' : 'task'
+}
+
 /** The launches that must go, so that the call fits. An offer can be accepted only once. */
 export function excessOf(call: Accept, bytesMax: number): Refusal[] {
   const launches = [...launchesIn(call.accept.operations)]
   const room = bytesMax - RESERVE_BYTES - encode(without(call, launches)).length
   let left = room
   return launches.flatMap((launch): Refusal[] => {
-    const size = encode(launch.document as object).length
+    const size = encode(launch.document).length
     if (size <= left) {
       left -= size
       return []
     }
     const limit = `the broker's limit of ${bytesMax} bytes for a call`
-    const what = launch.task === undefined ? 'group' : 'task'
-    const tooLarge = `the ${what} has ${size} bytes, which exceeds ${limit}; put its data into a file`
+    const tooLarge = `the ${nounOf(launch)} has ${size} bytes, which exceeds ${limit}; put its data into a file`
     const tooMany = `the tasks of this launch together exceed ${limit}; launch this one again`
     return size > room
       ? [{ launch, state: 'TASK_ERROR', message: tooLarge }]

@@ -5,16 +5,16 @@ import inspect
 import os
 import re
 import time
-from collections import deque
 from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from itertools import batched
 from pathlib import Path
 from types import MappingProxyType
 
-from . import _launches, _running
+from . import _running
 from ._broker import Broker
 from ._files import TaskFiles
-from ._launches import Launch, Refusal
+from ._launcher import Launcher
+from ._launches import id_of
 from ._login import Login
 from ._messages import Document, log
 from ._needs import Need, requests_for
@@ -23,7 +23,6 @@ from ._old_tasks import OldTasks
 from ._questions import PASSING_SECONDS, Questions
 from ._session import Session
 from ._tasks import KnownTasks, Status, status_of
-from ._values import input_problem
 
 RECONCILE_PART = 1000
 OPEN_OPERATIONS = ("OPERATION_PENDING", "OPERATION_RECOVERING", "OPERATION_UNREACHABLE")
@@ -131,8 +130,7 @@ class Driver:
         """The output and the files of its tasks."""
         self._tasks = KnownTasks(lost_after_seconds)
         self._operations = Questions("operation_id")
-        self._refused: deque[tuple[Status, bool]] = deque()
-        """Tasks that never reached the master, and whether each has its id to itself."""
+        self._launcher = Launcher(self._broker, self._session, self._tasks)
         for task_id, agent_id in (tasks or {}).items():
             self._tasks.add(task_id, agent_id, 0)
         self._old_tasks = OldTasks(may_exist=framework_id is not None)
@@ -232,9 +230,9 @@ class Driver:
             "operations": list(operations),
             "filters": {"refuse_seconds": refuse_seconds},
         }
-        self._accept(body)
+        self._launcher.accept(body)
         for operation in body["operations"]:
-            if isinstance(operation, dict) and (name := _launches.id_of(operation, "id")):
+            if isinstance(operation, dict) and (name := id_of(operation, "id")):
                 self._operations.plan(name, offers[0].agent_id, self._session.now + PASSING_SECONDS)
 
     def decline(self, offers: Offer | Iterable[Offer], *, refuse_seconds: float = 5) -> None:
@@ -262,60 +260,9 @@ class Driver:
         if kind == "RECONCILE":
             self._tasks.note_asked()
         if kind == "ACCEPT":
-            self._accept(body or {})
+            self._launcher.accept(body or {})
         elif not self._session.send(kind, body):
             log.warning("dropped %s: the framework is not subscribed", kind)
-
-    def _accept(self, body: Document) -> None:
-        namesakes = [
-            Refusal(launch, problem)
-            for launch in _launches.launches_in(body)
-            if (problem := self._record(launch))
-        ]
-        body = self._refuse(body, namesakes, are_known=False)
-        # If the call is lost, reconciliation reports the tasks as gone.
-        try:
-            self._session.send("ACCEPT", body)
-        except _launches.UNENCODABLE:
-            self._send_part(body)
-
-    def _record(self, launch: Launch) -> str | None:
-        """Records the tasks of a launch, or returns why their input or ids cannot be used."""
-        if wrong_input := next(filter(None, map(input_problem, launch.tasks)), None):
-            return wrong_input
-        ids = [_launches.id_of(task, "task_id") for task in launch.tasks]
-        for at, task_id in enumerate(ids):
-            if self._tasks.is_taken(task_id) or task_id in ids[:at]:
-                advice = "choose a new id"
-                return f"task.task_id: '{task_id}' belongs to a task that may still run; {advice}"
-        for task_id, task in zip(ids, launch.tasks, strict=True):
-            agent_id = _launches.id_of(task, "agent_id")
-            self._tasks.add(task_id, agent_id, self._session.now, launch.has_volume(task))
-        return None
-
-    def _send_part(self, body: Document) -> None:
-        try:
-            refusals = list(_launches.unsendable(body, self._broker.max_payload))
-            body = self._refuse(body, refusals)
-            # The dropped tasks need the rest of the offer again.
-            if any(each.state == "TASK_DROPPED" for each in refusals):
-                body = {**body, "filters": {"refuse_seconds": 0}}
-            self._session.send("ACCEPT", body)
-        except _launches.UNENCODABLE as error:
-            self._drop_accept(body, str(error))
-
-    def _drop_accept(self, body: Document, message: str) -> None:
-        log.error("failed to accept offers: %s", message)
-        self._session.send("DECLINE", {"offer_ids": body.get("offer_ids", [])}, wants_answer=False)
-        self._refuse(body, [Refusal(each, message) for each in _launches.launches_in(body)])
-
-    def _refuse(
-        self, body: Document, refusals: list[Refusal], *, are_known: bool = True
-    ) -> Document:
-        """Returns the call without these launches. The author learns of them after the callback."""
-        for refusal in refusals:
-            self._refused.extend((status_of(each), are_known) for each in refusal.statuses())
-        return _launches.without(body, (each.launch for each in refusals))
 
     def _subscription(self) -> Document:
         roles = self._info.get("roles") or [self._info["role"]]
@@ -355,10 +302,10 @@ class Driver:
 
     async def _report_refused(self) -> None:
         # Only those so far: a callback that launches a wrong task again must not block the loop.
-        for _ in range(len(self._refused)):
+        for _ in range(len(self._launcher.refused)):
             if self._session.is_ending:
                 return
-            status, is_known = self._refused.popleft()
+            status, is_known = self._launcher.refused.popleft()
             if is_known:
                 await self._on_status(status)
             else:
@@ -431,9 +378,9 @@ class Driver:
             self._session.send("RECONCILE_OPERATIONS", {"operations": part}, wants_answer=False)
 
     def _record_operation(self, status: Document) -> None:
-        name = _launches.id_of(status, "operation_id")
+        name = id_of(status, "operation_id")
         if name and status["state"] in OPEN_OPERATIONS:
-            agent_id = _launches.id_of(status, "agent_id")
+            agent_id = id_of(status, "agent_id")
             self._operations.plan(name, agent_id, self._session.now + PASSING_SECONDS)
         else:
             self._operations.cancel(name)
@@ -470,30 +417,12 @@ class Driver:
             await _finished(self._scheduler.on_unsatisfiable(self, need, reason))
         code = error.get("code")
         if kind == "ACCEPT" and code == "INVALID_MESSAGE":
-            self._repeat_accept(call["accept"], error)
+            self._launcher.repeat(call["accept"], error)
         elif kind == "ACCEPT" and code == "NO_LEADER":
             self._decline((each["value"] for each in call["accept"]["offer_ids"]), 5)
         # After these, a new subscription or the status of a task says what has happened.
         elif code not in (None, "NO_LEADER", "OFFER_STALE"):
             log.error("the master refused %s: %s", kind, error["message"])
-
-    def _repeat_accept(self, body: Document, error: Document) -> None:
-        """A malformed call has no effect, so its offers are still good for its correct tasks."""
-        refusals = _launches.malformed(body, error)
-        if not refusals:
-            self._drop_accept(body, error["message"])
-            return
-        body = self._refuse(body, refusals)
-        # The master has answered the kill of a task that it did not know yet.
-        kills = [
-            kill
-            for launch in _launches.launches_in(body)
-            for task in launch.tasks
-            if (kill := self._tasks.kill_of(_launches.id_of(task, "task_id")))
-        ]
-        self._session.send("ACCEPT", body)
-        for kill in kills:
-            self._session.send("KILL", kill)
 
 
 def _log_dropped(dropped: Document) -> None:

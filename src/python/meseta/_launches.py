@@ -1,13 +1,11 @@
-"""Takes the launches out of an ACCEPT that would make the whole call fail.
-
-Their tasks get a final status from the driver. Any part of a call may be malformed here.
-"""
+"""Finds the launches of an ACCEPT that cannot be sent. Any part of the call may be malformed."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
 from ._messages import Document, encode
+from ._values import input_problem
 
 # Room for the ids of the framework and its stream, and for the lengths of lists.
 RESERVE_BYTES = 512
@@ -81,6 +79,18 @@ def without(accept: Document, launches: Iterable[Launch]) -> Document:
         elif (at, None) not in gone:
             operations.append(operation)
     return {**accept, "operations": operations}
+
+
+def mistaken(accept: Document) -> list[Refusal]:
+    """The launches with a mistake that the master would not report for their tasks."""
+    refusals = []
+    for launch in launches_in(accept):
+        kind = "LAUNCH_GROUP" if launch.task is None else "LAUNCH"
+        if accept["operations"][launch.operation].get("type") != kind:
+            refusals.append(Refusal(launch, f"operation.type: must be {kind}"))
+        elif problem := next(filter(None, map(input_problem, launch.tasks)), None):
+            refusals.append(Refusal(launch, problem))
+    return refusals
 
 
 def unsendable(accept: Document, bytes_max: int) -> Iterator[Refusal]:
