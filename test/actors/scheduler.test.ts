@@ -199,6 +199,19 @@ test('a malformed task gets TASK_ERROR with the cause, and the others are launch
   await w.stop()
 })
 
+test('a value that cannot be sent fails its task, also in an unknown field', async () => {
+  const seen: string[] = []
+  const update = ({ state, message }) => void seen.push(`${state}: ${message}`)
+  const { w, master, turn } = await setUp({ callbacks: { update } })
+  const values = [new Date(0), Symbol(), 'harmless']
+  const tasks = values.map((note, at) => ({ ...taskCalled(`t${at}`), note }))
+  await turn((driver) => driver.launch([offer('o1')], tasks))
+  await w.advance(1)
+  assert.is(seen.filter((each) => /^TASK_ERROR: .* cannot be sent/.test(each)).length, 2)
+  assert.equal(master.of('ACCEPT')[0].accept.operations[0].launch.task_infos, [tasks[2]])
+  await w.stop()
+})
+
 test('a call that is malformed apart from its tasks fails them, and gives its offer back', async () => {
   const seen: string[] = []
   const update = ({ state, message }) => void seen.push(`${state}: ${message}`)
@@ -312,6 +325,29 @@ test('it acknowledges a status when the callback has succeeded, and not if that 
   await w.settle()
   const acknowledged = master.of('ACKNOWLEDGE').map(({ acknowledge }) => acknowledge.task_id.value)
   assert.equal(acknowledged, ['at once', 'later'])
+  await w.stop()
+})
+
+test('a status whose callback has failed is repeated, and its copies wait for the success', async () => {
+  let calls = 0
+  const update = () => (++calls === 1 ? Promise.reject(new Error('disk full')) : Promise.resolve())
+  const { w, master } = await setUp({ callbacks: { update } })
+  await master.reconciled('t', 'TASK_FINISHED')
+  await master.update('t', 'TASK_FINISHED')
+  assert.equal([calls, master.of('ACKNOWLEDGE').length], [1, 0])
+  await w.advance(10_000)
+  await master.update('t', 'TASK_FINISHED')
+  assert.equal([calls, master.of('ACKNOWLEDGE').length], [2, 1])
+  await w.stop()
+})
+
+test('it asks about a task that outlives its kill', async () => {
+  const { w, master, turn } = await setUp({ silenceMs: 5000 })
+  await master.update('t', 'TASK_RUNNING')
+  await turn((driver) => driver.kill('t'))
+  await w.advance(5000)
+  await master.reconciled('t', 'TASK_RUNNING')
+  assert.equal([master.of('RECONCILE').length, master.of('KILL').length], [1, 2])
   await w.stop()
 })
 

@@ -2,7 +2,9 @@
 
 import asyncio
 import os
+import signal
 import socket
+import threading
 import unittest
 import uuid
 
@@ -80,7 +82,7 @@ class OnCluster(unittest.IsolatedAsyncioTestCase):
     async def test_the_log_names_a_field_that_the_master_ignores(self):
         driver = self.start()
         with self.assertLogs("meseta", "WARNING") as logged:
-            await self.launch(driver, "true", lables={"labels": [{"key": "misspelled"}]})
+            await self.launch(driver, "true", labels={"lables": [{"key": "misspelled"}]})
             self.assertEqual((await self.next(self.heard.others))["type"], "CALL_DROPPED")
         self.assertRegex(logged.output[0], "ignored a part of ACCEPT: .*lables")
 
@@ -98,6 +100,38 @@ class OnCluster(unittest.IsolatedAsyncioTestCase):
         status = await self.reach("TASK_ERROR")
         self.assertIn("labels", status.message)
         self.assertFalse(status.is_lost)
+
+    async def test_a_value_that_cannot_be_sent_fails_only_its_task(self):
+        driver = self.start(needs={NEED: 2})
+        while (offer := await self.next(self.heard.offers)).left("cpus") < 2 * NEED.cpus:
+            driver.decline(offer, refuse_seconds=0)
+        odd = offer.task(NEED, "true", task_id="odd", env={"PAGES": {1, 2}})
+        driver.launch(offer, [odd, offer.task(NEED, "true", task_id="good")])
+        status = await self.reach("TASK_ERROR")
+        self.assertEqual(status.task_id, "odd")
+        self.assertIn("'set'", status.message)
+        self.assertEqual((await self.reach("TASK_FINISHED")).task_id, "good")
+
+    async def test_run_works_in_a_notebook_which_has_an_event_loop(self):
+        class Brief(Scheduler):
+            def on_subscribed(self, driver):
+                driver.teardown()
+
+        driver = Driver(Brief(), "notebook")
+        driver.run()
+        self.assertIsNotNone(driver.framework_id)
+
+    async def test_an_interrupt_in_a_notebook_closes_the_driver(self):
+        class Interrupting(Scheduler):
+            def on_subscribed(self, driver):
+                signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+
+        # As a notebook does while a cell runs.
+        former = signal.signal(signal.SIGINT, signal.default_int_handler)
+        self.addCleanup(signal.signal, signal.SIGINT, former)
+        with self.assertRaises(KeyboardInterrupt):
+            Driver(Interrupting(), "notebook", failover_timeout=0).run()
+        self.assertFalse([each for each in threading.enumerate() if "meseta" in each.name])
 
     async def test_a_launch_on_a_declined_offer_is_lost(self):
         driver = self.start()

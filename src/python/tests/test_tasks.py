@@ -1,13 +1,14 @@
 """Which statuses reach the author, and when the driver asks about a task."""
 
+import math
 import unittest
 
 from meseta._tasks import KnownTasks, status_of
 
 
-def status(state, uuid=None):
+def status(state, uuid=None, **fields):
     source = {"source": "SOURCE_EXECUTOR", "uuid": uuid} if uuid else {"source": "SOURCE_MASTER"}
-    return status_of({"task_id": {"value": "t"}, "state": f"TASK_{state}", **source})
+    return status_of({"task_id": {"value": "t"}, "state": f"TASK_{state}", **source, **fields})
 
 
 class Statuses(unittest.TestCase):
@@ -37,6 +38,35 @@ class Statuses(unittest.TestCase):
     def test_a_task_that_runs_after_its_reported_end_is_killed(self):
         self.assertEqual(self.news(status("LOST"), status("RUNNING")), [True, False])
         self.assertEqual(self.tasks.kill_for(status("RUNNING")), {"task_id": {"value": "t"}})
+
+    def test_a_task_is_lost_after_30_s_without_its_agent_and_only_once(self):
+        def told(state, now):
+            news = self.tasks.record(status(state), now)
+            return news and (news.state, news.is_lost, news.was_lost)
+
+        self.assertEqual(told("UNREACHABLE", 0), ("TASK_UNREACHABLE", False, False))
+        self.assertIsNone(told("UNREACHABLE", 29))
+        self.assertEqual(len(self.tasks.questions.due(30)), 1)
+        self.assertEqual(told("UNREACHABLE", 30), ("TASK_LOST", True, False))
+        self.assertEqual((self.tasks.states, self.tasks.is_taken("t")), ({}, True))
+        self.assertEqual(told("GONE_BY_OPERATOR", 40), ("TASK_GONE_BY_OPERATOR", False, True))
+        self.assertEqual(self.tasks.questions.due(1000), [])
+
+    def test_a_task_with_a_volume_is_never_lost_nor_one_whose_author_waits_for_ever(self):
+        for seconds, has_volume in ((30, True), (math.inf, False)):
+            tasks = KnownTasks(seconds)
+            tasks.add("t", "a1", 0, has_volume)
+            for now in (0, 1e6):
+                tasks.record(status("UNREACHABLE"), now)
+            self.assertEqual(tasks.states, {"t": "TASK_UNREACHABLE"})
+
+    def test_the_copy_of_an_end_stands_in_if_the_real_one_was_acknowledged(self):
+        self.assertEqual(self.news(status("FINISHED", executor_id={"value": "e"})), [False])
+        forgotten = status("GONE", reason="REASON_RECONCILIATION")
+        self.assertEqual(self.tasks.record(forgotten, 0).state, "TASK_FINISHED")
+
+    def test_a_real_end_follows_a_loss_that_the_master_has_reported(self):
+        self.assertEqual(self.news(status("GONE"), status("FINISHED", b"1")), [True, True])
 
     def test_a_kill_is_repeated_if_the_master_reports_the_task_alive(self):
         self.tasks.note_kill("t", {"the": "kill"}, 0)
