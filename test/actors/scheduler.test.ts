@@ -592,7 +592,7 @@ test('it runs a list of tasks: packs offers, suppresses when nothing waits, rela
   await master.update('t1.2', 'TASK_FINISHED')
   await master.update('t2', 'TASK_FAILED')
   await master.update('t3', 'TASK_UNKNOWN')
-  assert.equal(ended, ['t1.2 TASK_FINISHED', 't2 TASK_FAILED', 't3 TASK_UNKNOWN'])
+  assert.equal(ended, ['t1.2 TASK_FINISHED', 't2 TASK_FAILED', 't3 TASK_LOST'])
   await w.stop()
 })
 
@@ -613,7 +613,7 @@ test('it relaunches tasks that never reached their agent, not those lost after t
     value: 't1.2',
   })
   await master.update('t1.2', 'TASK_FINISHED')
-  assert.equal(ended, ['t1.2 TASK_FINISHED', 't2 TASK_GONE'])
+  assert.equal(ended, ['t1.2 TASK_FINISHED', 't2 TASK_LOST'])
   await w.stop()
 })
 
