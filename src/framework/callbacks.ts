@@ -79,7 +79,7 @@ export interface SchedulerOptions {
    * Set `id` to take over an existing framework. Defaults: `checkpoint` true, `failover_timeout` 60,
    * `user` from `MESETA_FRAMEWORK_USER` or `nobody`, and the capability `GPU_RESOURCES`.
    */
-  readonly framework: FrameworkInfo
+  readonly framework: Omit<FrameworkInfo, 'user'> & { readonly user?: string }
   /**
    * How long after TASK_UNREACHABLE a task without a persistent volume ends as TASK_LOST, ms. If it
    * returns, the SDK kills it. Default 30,000; `Infinity`: never.

@@ -3,7 +3,6 @@
 import asyncio
 import inspect
 import os
-import re
 import time
 from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from itertools import batched
@@ -13,9 +12,14 @@ from types import MappingProxyType
 from . import _running
 from ._broker import Broker
 from ._files import TaskFiles
+<<<<<<< ours
 from ._launcher import Launcher
 from ._launches import id_of
 from ._login import Login
+=======
+from ._launches import Launch, Refusal
+from ._login import Login, TlsFiles
+>>>>>>> theirs
 from ._messages import Document, log
 from ._needs import Need, requests_for
 from ._offers import Offer, OfferReader
@@ -82,6 +86,7 @@ class Driver:
         name: str,
         *,
         framework_id: str | None = None,
+        reuse_id: bool = True,
         role: str | None = None,
         user: str | None = None,
         failover_timeout: float = 60,
@@ -91,6 +96,7 @@ class Driver:
         info: Document | None = None,
         servers: str | Sequence[str] | None = None,
         credentials: str | Path | None = None,
+        tls: TlsFiles | None = None,
         cluster: str | None = None,
     ) -> None:
         if not isinstance(scheduler, Scheduler):
@@ -121,9 +127,8 @@ class Driver:
             labels = self._info.get("labels", {}).get("labels", [])
             self._info["labels"] = {"labels": [*labels, {"key": "meseta.owner", "value": owner}]}
         framework_id = framework_id or env.get("MESETA_FRAMEWORK_ID") or None
-        if framework_id and re.search(r"[.*>%\s]", framework_id):
-            raise ValueError(f"framework_id must not have . * > % or white space: {framework_id!r}")
-        self._login = Login(servers, credentials, cluster or env.get("MESETA_CLUSTER") or None)
+        self._reuse_id = reuse_id
+        self._login = Login(servers, credentials, cluster, tls)
         self._broker = Broker(self._login, self._login.cluster, framework_id)
         self._session = Session(self._broker, self._subscription)
         self.files = TaskFiles(self._broker)
@@ -271,6 +276,7 @@ class Driver:
             "suppressed_roles": roles if self._wanted == {} else [],
             "requests": self._requests(),
             "compact_offers": {},
+            "reuse_id": self._reuse_id,
             "report_dropped_calls": True,
         }
 
