@@ -52,6 +52,8 @@ export class Conversation implements Listener {
   }
 
   #callIn(payload: Uint8Array): Call | undefined {
+    // The SDKs ask like this whether a master is within reach.
+    if (Buffer.from(payload).toString('latin1', 0, 3) === '{}') return undefined
     const decoded = decode(payload)
     const call = decoded.ok ? validateCall(decoded.value.value) : undefined
     if (call?.ok) return call.value
