@@ -12,14 +12,9 @@ from types import MappingProxyType
 from . import _running
 from ._broker import Broker
 from ._files import TaskFiles
-<<<<<<< ours
 from ._launcher import Launcher
 from ._launches import id_of
-from ._login import Login
-=======
-from ._launches import Launch, Refusal
 from ._login import Login, TlsFiles
->>>>>>> theirs
 from ._messages import Document, log
 from ._needs import Need, requests_for
 from ._offers import Offer, OfferReader
