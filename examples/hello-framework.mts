@@ -4,54 +4,28 @@
  *
  *     npx tsx examples/hello-framework.mts
  */
-import { connectScheduler, type Driver, Room } from 'meseta'
-import { isTerminal, type Offer } from 'meseta/protocol'
+import { connectScheduler, Room } from 'meseta'
 
 const need = { cpus: 0.1, mem: 32 }
-let wanted = 5
-let launched = 0
-// A status may arrive twice.
-const over = new Set<string>()
-
-function offers(all: readonly Offer[], driver: Driver): void {
-  for (const offer of all) {
-    const room = new Room(offer)
-    const tasks = []
-    while (launched < wanted && room.lacks(need).length === 0) {
-      const id = `hello-${++launched}`
-      tasks.push({
-        name: id,
-        task_id: { value: id },
-        agent_id: offer.agent_id,
-        resources: room.take(need),
-        command: { value: `echo ${id} on $(hostname)` },
-      })
-    }
-    if (tasks.length > 0) driver.launch([offer], tasks)
-    else driver.decline([offer], { refuse_seconds: 60 })
-  }
-}
+let missing = 5
 
 const { frameworkId, ended } = await connectScheduler({
-  framework: {
-    name: 'hello',
-    user: process.env.MESETA_FRAMEWORK_USER ?? 'nobody',
-    failover_timeout: 60,
-    // Agents that have GPUs offer nothing to a framework without it.
-    capabilities: [{ type: 'GPU_RESOURCES' }],
-  },
+  framework: { name: 'hello' },
   callbacks: {
-    offers,
-    update(status, driver) {
-      console.log(`${status.task_id.value} ${status.state}`)
-      if (!isTerminal(status.state) || over.has(status.task_id.value)) return
-      over.add(status.task_id.value)
-      // This is not the fault of the command, so another task takes its place.
-      if (status.state === 'TASK_LOST') {
-        wanted++
-        driver.revive()
+    offers(offers, driver) {
+      for (const offer of offers) {
+        const room = new Room(offer)
+        const tasks = []
+        for (; missing > 0 && room.fits(need); missing--)
+          tasks.push(room.task(need, 'echo hello on $(hostname)', { name: 'hello' }))
+        driver.launch([offer], tasks)
       }
-      if (over.size === wanted) driver.teardown()
+    },
+    update({ task_id, state }, driver) {
+      console.log(`${task_id.value} ${state}`)
+      // This is not the fault of the command, so another task takes its place.
+      if (state === 'TASK_LOST') missing++
+      if (missing === 0 && driver.tasks.size === 0) driver.teardown()
     },
   },
 })

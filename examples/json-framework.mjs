@@ -1,9 +1,8 @@
 // A whole framework in plain JavaScript and JSON, with nothing but a NATS client:
 //     node examples/json-framework.mjs
 // On a secure cluster, use a framework's login called `json`, or `meseta framework run`.
-// It does not survive a restart of the master. The examples in Python and Go do.
 import { readFileSync } from 'node:fs'
-import { connect, credsAuthenticator, JSONCodec } from 'nats'
+import { connect, credsAuthenticator } from 'nats'
 
 /** A credentials file also has the certificate of the cluster's authority. */
 function loginFrom(path) {
@@ -19,61 +18,75 @@ function loginFrom(path) {
 const { env } = process
 const servers = (env.MESETA_NATS_URL ?? 'nats://127.0.0.1:4222').split(',')
 const token = URL.parse(servers[0])?.username ?? '' // as in nats://TOKEN@host
-const nc = await connect({ servers, token, ...loginFrom(env.MESETA_NATS_CREDENTIALS) })
+const login = loginFrom(env.MESETA_NATS_CREDENTIALS)
+const nc = await connect({ servers, token, ...login, maxReconnectAttempts: -1, pingInterval: 5000 })
 const cluster = env.MESETA_CLUSTER ?? 'meseta'
-const json = JSONCodec()
 const id = { value: env.MESETA_FRAMEWORK_ID ?? 'json' }
-const calls = `${cluster}.framework.${id.value}.call`
-const call = (body) => nc.publish(calls, json.encode({ framework_id: id, ...body }))
-let launched = false
+const subject = `${cluster}.framework.${id.value}`
+const encode = (type, body) =>
+  JSON.stringify({ type, framework_id: id, [type.toLowerCase()]: body })
+const call = (type, body) => nc.publish(`${subject}.call`, encode(type, body))
+let task // its task_id and agent_id, from its launch until it is lost
+let silence // the timer for the next subscription
+let patienceMs = 0 // three heartbeats
 
-nc.subscribe(`${cluster}.framework.${id.value}.event`, {
-  callback: (_error, message) => {
-    const event = json.decode(message.data)
-    if (event.type === 'SUBSCRIBED') console.log('subscribed', id.value)
-    if (event.type === 'OFFERS') event.offers.offers.forEach(onOffer)
-    if (event.type === 'UPDATE') onUpdate(event.update.status)
-  },
-})
-
-const framework_info = {
-  id,
-  name: 'json',
-  role: env.MESETA_FRAMEWORK_ROLE ?? '*',
-  user: env.MESETA_FRAMEWORK_USER ?? 'nobody',
-  // Agents that have GPUs offer nothing to a framework without it.
-  capabilities: [{ type: 'GPU_RESOURCES' }],
-}
-const subscribe = { framework_info, reuse_id: true }
-const request = json.encode({ type: 'SUBSCRIBE', framework_id: id, subscribe })
-const { error } = (await nc.request(calls, request, { timeout: 10_000 })).json()
-if (error) throw new Error(error.message)
-
-function onOffer(offer) {
-  if (launched) {
-    call({ type: 'DECLINE', decline: { offer_ids: [offer.id] } })
-    return
-  }
-  launched = true
-  const task = {
+async function subscribe() {
+  clearTimeout(silence)
+  const framework_info = {
+    id,
     name: 'json',
-    task_id: { value: 'json-1' },
-    agent_id: offer.agent_id,
-    resources: [
-      { name: 'cpus', type: 'SCALAR', scalar: { value: 0.1 } },
-      { name: 'mem', type: 'SCALAR', scalar: { value: 32 } },
-    ],
-    command: { value: 'echo hello from JSON' },
+    role: env.MESETA_FRAMEWORK_ROLE ?? '*',
+    user: env.MESETA_FRAMEWORK_USER ?? 'nobody',
+    failover_timeout: 60,
+    capabilities: [{ type: 'GPU_RESOURCES' }], // or agents with GPUs offer nothing
   }
-  const operations = [{ type: 'LAUNCH', launch: { task_infos: [task] } }]
-  call({ type: 'ACCEPT', accept: { offer_ids: [offer.id], operations } })
+  const request = encode('SUBSCRIBE', { framework_info, reuse_id: patienceMs === 0 })
+  const answer = await nc.request(`${subject}.call`, request, { timeout: 5000 }).catch(() => {})
+  const { error } = answer?.json() ?? {}
+  if (error && error.code !== 'NO_LEADER') throw new Error(error.message)
+  if (answer && !error) return
+  subscribeAfter(3000)
+  // Its broker may be cut off from the others.
+  await nc.reconnect()
+}
+
+function subscribeAfter(ms) {
+  clearTimeout(silence)
+  silence = setTimeout(subscribe, ms)
+}
+
+function onEvent({ type, subscribed, offers, update, error }) {
+  if (error) throw new Error(error.message)
+  if (subscribed) console.log('subscribed', id.value)
+  if (subscribed) patienceMs = 3000 * subscribed.heartbeat_interval_seconds
+  subscribeAfter(patienceMs)
+  // The launch or a status may have been lost. Without a task, this asks about earlier ones.
+  if (subscribed || type === 'HEARTBEAT') call('RECONCILE', { tasks: task ? [task] : [] })
+  offers?.offers.forEach(onOffer)
+  if (update) onUpdate(update.status)
+}
+
+function onOffer({ id, agent_id }) {
+  if (task) return call('DECLINE', { offer_ids: [id] })
+  task = { task_id: { value: `json-${crypto.randomUUID()}` }, agent_id }
+  const scalar = (name, value) => ({ name, type: 'SCALAR', scalar: { value } })
+  const resources = [scalar('cpus', 0.1), scalar('mem', 32)]
+  const task_infos = [{ name: 'json', ...task, resources, command: { value: 'echo hello' } }]
+  call('ACCEPT', { offer_ids: [id], operations: [{ type: 'LAUNCH', launch: { task_infos } }] })
 }
 
 function onUpdate({ task_id, agent_id, state, uuid }) {
   console.log(task_id.value, state)
-  if (uuid) call({ type: 'ACKNOWLEDGE', acknowledge: { agent_id, task_id, uuid } })
-  if (state === 'TASK_FINISHED') {
-    call({ type: 'TEARDOWN' })
-    nc.drain()
+  if (uuid) call('ACKNOWLEDGE', { agent_id, task_id, uuid })
+  if (task_id.value !== task?.task_id.value) {
+    if (state === 'TASK_RUNNING') call('KILL', { task_id })
+  } else if (state === 'TASK_LOST') task = undefined
+  else if (/FINISHED|FAILED|KILLED|ERROR/.test(state)) {
+    call('TEARDOWN')
+    nc.flush().then(() => process.exit(state === 'TASK_FINISHED' ? 0 : 1))
   }
 }
+
+nc.subscribe(`${subject}.event`, { callback: (_error, message) => onEvent(message.json()) })
+await subscribe()
+for await (const { type } of nc.status()) if (type === 'reconnect') subscribeAfter(1000)

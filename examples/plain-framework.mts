@@ -23,73 +23,100 @@ const { env } = process
 const servers = (env.MESETA_NATS_URL ?? 'nats://127.0.0.1:4222').split(',')
 // The client takes no token from an address, as in nats://TOKEN@host.
 const token = URL.parse(servers[0]!)?.username ?? ''
-const nc = await connect({ servers, token, ...loginFrom(env.MESETA_NATS_CREDENTIALS) })
+const nc = await connect({
+  servers,
+  token,
+  ...loginFrom(env.MESETA_NATS_CREDENTIALS),
+  maxReconnectAttempts: -1,
+  // By default, it takes minutes to notice that a broker's host is dead.
+  pingInterval: 5000,
+})
 const cluster = env.MESETA_CLUSTER ?? 'meseta'
 
-// A login allows only one id. Listening before subscribing, the framework misses nothing.
-const framework_id = { value: env.MESETA_FRAMEWORK_ID ?? 'plain' }
-const callSubject = `${cluster}.framework.${framework_id.value}.call`
-const call = (body: object) => nc.publish(callSubject, packr.pack({ framework_id, ...body }))
-
-let launched = false
-nc.subscribe(`${cluster}.framework.${framework_id.value}.event`, {
-  callback: (_error, message) => {
-    const event = packr.unpack(message.data)
-    if (event.type === 'OFFERS') for (const offer of event.offers.offers) onOffer(offer)
-    if (event.type === 'UPDATE') onUpdate(event.update.status)
-    if (event.type === 'ERROR') throw new Error(event.error.message)
-  },
-})
-
-const answer = await nc.request(
-  callSubject,
-  packr.pack({
-    type: 'SUBSCRIBE',
-    framework_id,
-    subscribe: {
-      framework_info: {
-        role: env.MESETA_FRAMEWORK_ROLE ?? '*',
-        user: env.MESETA_FRAMEWORK_USER ?? 'nobody',
-        name: 'plain',
-        id: framework_id,
-        capabilities: [{ type: 'GPU_RESOURCES' }],
-      },
-      // An earlier run has torn down the framework with this id.
-      reuse_id: true,
-    },
-  }),
-  { timeout: 10_000 },
-)
-const reply = packr.unpack(answer.data)
-if (reply.error) throw new Error(`${reply.error.code}: ${reply.error.message}`)
-console.log(`framework ${reply.framework_id.value}`)
-
 // biome-ignore lint/suspicious/noExplicitAny: a plain client sees plain documents
-function onOffer(offer: any): void {
-  if (launched) {
-    call({ type: 'DECLINE', decline: { offer_ids: [offer.id], filters: { refuse_seconds: 60 } } })
+type Document = any
+
+// A login allows only one id.
+const framework_id = { value: env.MESETA_FRAMEWORK_ID ?? 'plain' }
+const subject = `${cluster}.framework.${framework_id.value}`
+const pack = (type: string, body?: object) =>
+  packr.pack({ type, framework_id, ...(body && { [type.toLowerCase()]: body }) })
+const call = (type: string, body?: object) => nc.publish(`${subject}.call`, pack(type, body))
+
+/** Its task_id and agent_id, from its launch until it is lost. */
+let task: Document
+/** The timer for the next subscription. */
+let silence: NodeJS.Timeout | undefined
+/** Three heartbeats of the master. */
+let patienceMs = 0
+
+async function subscribe(): Promise<void> {
+  clearTimeout(silence)
+  const framework_info = {
+    id: framework_id,
+    name: 'plain',
+    role: env.MESETA_FRAMEWORK_ROLE ?? '*',
+    user: env.MESETA_FRAMEWORK_USER ?? 'nobody',
+    failover_timeout: 60,
+    // Agents that have GPUs offer nothing to a framework without it.
+    capabilities: [{ type: 'GPU_RESOURCES' }],
+  }
+  // An earlier run has torn down the framework with this id.
+  const request = pack('SUBSCRIBE', { framework_info, reuse_id: patienceMs === 0 })
+  const answer = await nc.request(`${subject}.call`, request, { timeout: 5000 }).catch(() => {})
+  const error = answer && packr.unpack(answer.data).error
+  if (error && error.code !== 'NO_LEADER') throw new Error(`${error.code}: ${error.message}`)
+  if (answer && !error) return
+  subscribeAfter(3000)
+  // Its broker may be cut off from the others.
+  await nc.reconnect()
+}
+
+function subscribeAfter(ms: number): void {
+  clearTimeout(silence)
+  silence = setTimeout(subscribe, ms)
+}
+
+function onEvent({ type, subscribed, offers, update, error }: Document): void {
+  if (error) throw new Error(error.message)
+  if (subscribed) {
+    console.log(`framework ${framework_id.value}`)
+    patienceMs = 3000 * subscribed.heartbeat_interval_seconds
+  }
+  subscribeAfter(patienceMs)
+  // The launch or a status may have been lost. Without a task, this asks about earlier ones.
+  if (subscribed || type === 'HEARTBEAT') call('RECONCILE', { tasks: task ? [task] : [] })
+  for (const offer of offers?.offers ?? []) onOffer(offer)
+  if (update) onUpdate(update.status)
+}
+
+function onOffer({ id, agent_id }: Document): void {
+  if (task) {
+    call('DECLINE', { offer_ids: [id] })
     return
   }
-  launched = true
+  task = { task_id: { value: `plain-${crypto.randomUUID()}` }, agent_id }
   const scalar = (name: string, value: number) => ({ name, type: 'SCALAR', scalar: { value } })
-  const task = {
-    name: 'plain',
-    task_id: { value: 'plain-1' },
-    agent_id: offer.agent_id,
-    resources: [scalar('cpus', 0.1), scalar('mem', 32)],
-    command: { value: 'echo plain words' },
-  }
-  const operations = [{ type: 'LAUNCH', launch: { task_infos: [task] } }]
-  call({ type: 'ACCEPT', accept: { offer_ids: [offer.id], operations } })
+  const resources = [scalar('cpus', 0.1), scalar('mem', 32)]
+  const task_infos = [{ name: 'plain', ...task, resources, command: { value: 'echo plain words' } }]
+  call('ACCEPT', { offer_ids: [id], operations: [{ type: 'LAUNCH', launch: { task_infos } }] })
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: a plain client sees plain documents
-function onUpdate({ task_id, agent_id, state, uuid }: any): void {
+function onUpdate({ task_id, agent_id, state, uuid }: Document): void {
   console.log(`${task_id.value} ${state}`)
   // The next status of a task comes only after this one is acknowledged.
-  if (uuid) call({ type: 'ACKNOWLEDGE', acknowledge: { agent_id, task_id, uuid } })
-  if (state === 'TASK_FINISHED') {
-    call({ type: 'TEARDOWN' })
-    void nc.drain()
+  if (uuid) call('ACKNOWLEDGE', { agent_id, task_id, uuid })
+  if (task_id.value !== task?.task_id.value) {
+    // An earlier instance launched it, or it was replaced already.
+    if (state === 'TASK_RUNNING') call('KILL', { task_id })
+  } else if (state === 'TASK_LOST') task = undefined
+  else if (/FINISHED|FAILED|KILLED|ERROR/.test(state)) {
+    call('TEARDOWN')
+    void nc.flush().then(() => process.exit(state === 'TASK_FINISHED' ? 0 : 1))
   }
 }
+
+// Listening before subscribing, the framework misses nothing.
+nc.subscribe(`${subject}.event`, { callback: (_error, { data }) => onEvent(packr.unpack(data)) })
+await subscribe()
+for await (const { type } of nc.status()) if (type === 'reconnect') subscribeAfter(1000)

@@ -9,6 +9,8 @@ import { isTerminal, type Offer } from 'meseta/protocol'
 
 // Each task is a Node process, and the tasks of a team cannot exceed their memory.
 const need = { cpus: 0.1, mem: 128 }
+/** A group that was lost is launched again, with new ids. */
+let attempt = 0
 let launched = false
 
 const server = `
@@ -25,19 +27,14 @@ function launch(offer: Offer, driver: Driver): void {
     type: 'SANDBOX_PATH' as const,
     sandbox_path: { type: 'PARENT' as const, path: 'shared' },
   }
-  const task = (id: string, program: string) => ({
-    name: id,
-    task_id: { value: id },
-    agent_id: offer.agent_id,
-    resources: room.take(need),
-    command: { shell: false, value: process.execPath, arguments: ['node', '-e', program] },
-    container: {
-      type: 'MESOS' as const,
-      volumes: [{ mode: 'RW' as const, container_path: 'shared', source }],
-    },
-  })
+  const task = (name: string, program: string) =>
+    room.task(need, [process.execPath, '-e', program], {
+      name,
+      taskId: `${name}-${attempt}`,
+      container: { type: 'MESOS', volumes: [{ mode: 'RW', container_path: 'shared', source }] },
+    })
   const executor = {
-    executor_id: { value: 'pod' },
+    executor_id: { value: `pod-${attempt}` },
     framework_id: { value: frameworkId },
     type: 'DEFAULT' as const,
     resources: room.take({ cpus: 0.01, mem: 32, disk: 32 }),
@@ -50,28 +47,25 @@ function launch(offer: Offer, driver: Driver): void {
 }
 
 const { frameworkId, ended } = await connectScheduler({
-  framework: {
-    name: 'pod',
-    user: process.env.MESETA_FRAMEWORK_USER ?? 'nobody',
-    failover_timeout: 60,
-    // Agents that have GPUs offer nothing to a framework without it.
-    capabilities: [{ type: 'GPU_RESOURCES' }],
-  },
+  framework: { name: 'pod' },
   callbacks: {
     offers(offers, driver) {
       for (const offer of offers) {
-        if (launched || new Room(offer).lacks({ cpus: 0.21, mem: 288, disk: 32 }).length > 0)
-          driver.decline([offer], { refuse_seconds: 5 })
+        if (launched || !new Room(offer).fits({ cpus: 0.21, mem: 288, disk: 32 }))
+          driver.decline([offer])
         else {
           launched = true
+          attempt++
           launch(offer, driver)
         }
       }
     },
-    update({ task_id, state, message = '' }, driver) {
+    update({ task_id, state, message = '', was_lost }, driver) {
       console.log(`${task_id.value} ${state} ${message}`.trim())
-      if (task_id.value === 'client' && state === 'TASK_FINISHED') driver.kill('server')
-      if (isTerminal(state) && state !== 'TASK_FINISHED') driver.teardown()
+      if (was_lost) return
+      if (state === 'TASK_FINISHED') driver.kill(`server-${attempt}`)
+      else if (state === 'TASK_LOST') launched = driver.tasks.size > 0
+      else if (isTerminal(state)) driver.teardown()
     },
   },
 })

@@ -5,13 +5,18 @@
  *
  *     npx tsx examples/state-framework.mts
  *
+ * The cluster of `meseta bench framework --faults` has no state, so start one with the program:
+ *
+ *     meseta bench framework --faults -- sh -c \
+ *       'meseta start --name s1 state --work-dir $(mktemp -d) & exec npx tsx examples/state-framework.mts'
+ *
  * On a secure cluster, the state's node and this program both need the login `actors` of one role:
  *
  *     meseta service run s1 --login actors --mem 256MB -- meseta start --name s1 state --work-dir state
  *     meseta framework run numbered --login actors -- npx tsx examples/state-framework.mts
  */
 import { connectScheduler, connectState, type Driver, Room } from 'meseta'
-import type { Offer } from 'meseta/protocol'
+import { isTerminal, type Offer } from 'meseta/protocol'
 
 const need = { cpus: 0.1, mem: 32 }
 const state = await connectState({ nodes: ['s1'] })
@@ -28,37 +33,32 @@ async function takeNumbers(): Promise<number[]> {
 }
 
 const waiting = await takeNumbers()
-const count = waiting.length
-// A status may arrive twice.
-const finished = new Set<string>()
+/** The number of each task that was launched, by its id. */
+const numbers = new Map<string, number>()
 
 function offers(all: readonly Offer[], driver: Driver): void {
   for (const offer of all) {
     const room = new Room(offer)
     const tasks = []
-    while (waiting.length > 0 && room.lacks(need).length === 0) {
-      const id = `numbered-${waiting.shift()}`
-      const command = { value: `echo ${id}` }
-      const resources = room.take(need)
-      tasks.push({ name: id, task_id: { value: id }, agent_id: offer.agent_id, resources, command })
+    while (waiting.length > 0 && room.fits(need)) {
+      const number = waiting.shift()!
+      const task = room.task(need, `echo ${number}`, { name: `numbered-${number}` })
+      numbers.set(task.task_id.value, number)
+      tasks.push(task)
     }
-    if (tasks.length > 0) driver.launch([offer], tasks)
-    else driver.decline([offer], { refuse_seconds: 60 })
+    driver.launch([offer], tasks)
   }
 }
 
 const { ended } = await connectScheduler({
-  framework: {
-    name: 'numbered',
-    user: process.env.MESETA_FRAMEWORK_USER ?? 'nobody',
-    // Agents that have GPUs offer nothing to a framework without it.
-    capabilities: [{ type: 'GPU_RESOURCES' }],
-  },
+  framework: { name: 'numbered' },
   callbacks: {
     offers,
     update({ task_id, state: now }, driver) {
-      if (now === 'TASK_FINISHED') console.log(`${task_id.value} ${now}`)
-      if (now === 'TASK_FINISHED' && finished.add(task_id.value).size === count) driver.teardown()
+      const number = numbers.get(task_id.value)
+      if (number !== undefined && isTerminal(now)) console.log(`numbered-${number} ${now}`)
+      if (number !== undefined && now === 'TASK_LOST') waiting.push(number)
+      if (waiting.length === 0 && driver.tasks.size === 0) driver.teardown()
     },
   },
 })

@@ -16,28 +16,22 @@ const need = { cpus: 0.1, mem: 32 }
 
 /** What is to be done with the next offer that allows it. */
 let step: 'write' | 'read' | 'give back' | 'nothing' = 'write'
+let hasVolume = false
 
 // With a login, a reservation and a volume must name its principal.
 const space = () => operations.reserved('disk', 64, role, principal)
 const till = () => operations.volume('till', 64, role, 'data', principal)
 
-function launch(offer: Offer, id: string, command: string) {
-  const resources = [...new Room(offer).take(need), till()]
-  const task_id = { value: id }
-  const task = {
-    name: id,
-    task_id,
-    agent_id: offer.agent_id,
-    resources,
-    command: { value: command },
-  }
-  return { type: 'LAUNCH' as const, launch: { task_infos: [task] } }
+function launch(offer: Offer, name: string, command: string) {
+  const task = new Room(offer).task(need, command, { name })
+  const task_infos = [{ ...task, resources: [...(task.resources ?? []), till()] }]
+  return { type: 'LAUNCH' as const, launch: { task_infos } }
 }
 
 function answer(offer: Offer, driver: Driver): void {
   const room = new Room(offer)
-  const withVolume = room.lacks({ ...need, volumes: [{ id: 'till' }] }).length === 0
-  if (step === 'write' && room.lacks({ ...need, disk: 64 }).length === 0) {
+  const withVolume = room.fits({ ...need, volumes: [{ id: 'till' }] })
+  if (step === 'write' && room.fits({ ...need, disk: 64 })) {
     step = 'nothing'
     const make = [operations.reserve([space()], 'reserve'), operations.create([till()], 'create')]
     driver.accept([offer], [...make, launch(offer, 'writer', 'echo 42 > data/total')])
@@ -54,36 +48,31 @@ function answer(offer: Offer, driver: Driver): void {
   } else driver.decline([offer], { refuse_seconds: 1 })
 }
 
-// A status may arrive twice.
-const finished = new Set<string>()
-
 const { principal, ended } = await connectScheduler({
-  framework: {
-    name: 'till',
-    user: process.env.MESETA_FRAMEWORK_USER ?? 'nobody',
-    role,
-    failover_timeout: 60,
-    // Agents that have GPUs offer nothing to a framework without it.
-    capabilities: [{ type: 'GPU_RESOURCES' }],
-  },
+  framework: { name: 'till', role },
   callbacks: {
-    offers: (offers, driver) => {
+    offers(offers, driver) {
       for (const offer of offers) answer(offer, driver)
     },
-    update({ task_id, state, message }) {
+    update({ task_id, state, message = '' }, driver) {
       const hasFailed = isTerminal(state) && state !== 'TASK_FINISHED'
       console.log(`${task_id.value} ${state}${hasFailed ? ` ${message}` : ''}`)
-      if (hasFailed) throw new Error(`the task ${task_id.value} has not finished`)
-      if (state !== 'TASK_FINISHED' || finished.has(task_id.value)) return
-      finished.add(task_id.value)
-      step = task_id.value === 'writer' ? 'read' : 'give back'
+      if (state === 'TASK_LOST' && !hasVolume) step = 'write'
+      else if (hasFailed) {
+        process.exitCode = 1
+        // After a loss, the agent may never offer the volume again.
+        if (state === 'TASK_LOST' || !hasVolume) driver.teardown()
+        else step = 'give back'
+      } else if (state === 'TASK_FINISHED')
+        step = task_id.value.startsWith('writer') ? 'read' : 'give back'
     },
     operation({ operation_id, state, message = '' }, driver) {
       console.log(`${operation_id?.value} ${state} ${message}`.trim())
-      if (state === 'OPERATION_ERROR') throw new Error(message)
-      if (operation_id?.value === 'unreserve') driver.teardown()
+      hasVolume ||= operation_id?.value === 'create' && state === 'OPERATION_FINISHED'
+      if (operation_id?.value !== 'unreserve') return
+      if (state !== 'OPERATION_FINISHED') process.exitCode = 1
+      driver.teardown()
     },
   },
 })
 await ended
-process.exit(0)

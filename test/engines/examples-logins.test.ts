@@ -74,9 +74,9 @@ function snippetOf(page: string, pattern: RegExp): string {
   return pattern.exec(readFileSync(join(root, page), 'utf8'))?.[1] ?? ''
 }
 
-const fiveTasks = /(?:hello-\d TASK_FINISHED.*){5}/s
-const volumeCycle = /reader TASK_FINISHED.*unreserve OPERATION_FINISHED/s
-const bothOfGroup = /client TASK_FINISHED.*server TASK_KILLED/s
+const fiveTasks = /(?:hello-\w+ TASK_FINISHED.*){5}/s
+const volumeCycle = /reader-\w+ TASK_FINISHED.*unreserve OPERATION_FINISHED/s
+const bothOfGroup = /client-1 TASK_FINISHED.*server-1 TASK_KILLED/s
 
 test.after.each(async () => {
   for (const { child, closed } of programs.splice(0)) {
@@ -105,8 +105,8 @@ asRoot('an admin issues logins, and adds a member', slow, async () => {
 })
 
 asRoot("those with only a NATS client run under a framework's login", slow, async () => {
-  await underLogin('json', 'json-framework.mjs').ends(/json-1 TASK_FINISHED/)
-  await underLogin('plain', 'plain-framework.mts').ends(/plain-1 TASK_FINISHED/)
+  await underLogin('json', 'json-framework.mjs').ends(/json-\S+ TASK_FINISHED/)
+  await underLogin('plain', 'plain-framework.mts').ends(/plain-\S+ TASK_FINISHED/)
   await underLogin('hello', 'hello.mjs').says(/TASK_FINISHED/)
   await server.run('framework teardown hello --yes')
 })

@@ -53,6 +53,7 @@ finds(
   'program-restart',
   'ignores its earlier tasks',
   /launched 3 new tasks, and left 2 earlier ones/,
+  '5s',
 )
 
 test.leaveRestToRelease()
