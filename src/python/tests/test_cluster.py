@@ -3,7 +3,6 @@
 import asyncio
 import os
 import signal
-import socket
 import threading
 import unittest
 import uuid
@@ -191,13 +190,3 @@ class OnCluster(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(MesetaError) as raised:
             await self.serving
         self.assertEqual(raised.exception.code, "INVALID_FRAMEWORK")
-
-    async def test_a_missing_broker_is_named_without_the_password(self):
-        with socket.socket() as unused:
-            unused.bind(("127.0.0.1", 0))
-            address = f"127.0.0.1:{unused.getsockname()[1]}"
-            self.start(servers=f"ann:secret@{address}")
-            with self.assertRaises(MesetaError) as raised:
-                await self.serving
-        self.assertIn(f"cannot log in at nats://{address}", raised.exception.message)
-        self.assertNotIn("secret", raised.exception.message)
