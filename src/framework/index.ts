@@ -1,5 +1,6 @@
 /** The SDK for framework authors. Guide: docs/develop/frameworks.md. */
 export type { DroppedCall } from '../../protocol/dropped-calls.ts'
+export type { AgentChoice } from './agent-choice.ts'
 export { type ActorsClient, type ActorsConnectOptions, connectActors } from './asking.ts'
 export { type Connected, connectScheduler, type SchedulerConnectOptions } from './connect.ts'
 export { CallError, Driver } from './driver.ts'

@@ -139,14 +139,16 @@ export class Room {
   }
 
   /** The ports of `publish`, and then the others. A port that is missing is undefined. */
-  #chosen({ publish = [], ports = 0 }: Need): (number | undefined)[] {
-    if (publish.length === 0 && !(ports > 0)) return []
+  #chosen({ publish = [], ports: given }: Need): (number | undefined)[] {
+    // A program's own job may have a list under this name.
+    const ports = typeof given === 'number' ? given : 0
+    if (publish.length === 0 && ports === 0) return []
     const named = new Set(publish.map(({ host }) => host))
     const free = this.#freePorts().filter((port) => !named.has(port))
     const published = publish.map(({ host }) =>
       host === undefined ? free.next().value : this.#portsWith(host) && host,
     )
-    const others = ports > 0 ? free.take(ports).toArray() : []
+    const others = free.take(ports).toArray()
     return [...published, ...others, ...(others.length < ports ? [undefined] : [])]
   }
 

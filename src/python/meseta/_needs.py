@@ -66,6 +66,16 @@ class Need:
     agent_id: str | None = None
     role: str | None = None
     """By default, each role of the framework."""
+    together: bool = False
+    """The wanted tasks are useful only if all run at the same time."""
+    room_per_agent: int | None = None
+    """Room for a gang is kept for at most this many of its tasks on one agent."""
+    room_priority: int | None = None
+    """It may take room that is kept for needs with a lower priority."""
+    room_self_ordered: bool = False
+    """The framework orders its own tasks, so the master keeps room only against others."""
+    never_preempts: bool = False
+    """The master may keep room for it, but kills no task for it."""
     executor: Executor | None = None
     """Runs the task. Its own resources count once on each agent."""
     _conditions: tuple[Condition, ...] = field(init=False, repr=False)
@@ -126,21 +136,27 @@ def with_executor(need: Need) -> Need:
 
 def requests_for(need: Need, count: int | None) -> list[Document]:
     """Offers must also have room to start an executor."""
+    # Each member of a gang may be the first on its agent.
+    if need.together:
+        return [request_for(with_executor(need), count)]
     first = [request_for(with_executor(need), count and 1)] if need.executor else []
     return [request_for(need, count), *first]
 
 
 def request_for(need: Need, count: int | None) -> Document:
-    request: Document = {"resources": _resources_of(need)}
-    if count is not None:
-        request["count"] = count
-    if need._conditions:
-        request["attribute_constraints"] = [_constraint_of(each) for each in need._conditions]
-    if need.agent_id is not None:
-        request["agent_id"] = {"value": need.agent_id}
-    if need.role is not None:
-        request["role"] = need.role
-    return request
+    fields = {
+        "resources": _resources_of(need),
+        "count": count,
+        "attribute_constraints": [_constraint_of(each) for each in need._conditions] or None,
+        "agent_id": None if need.agent_id is None else {"value": need.agent_id},
+        "role": need.role,
+        "together": need.together or None,
+        "max_per_agent": need.room_per_agent,
+        "priority": need.room_priority,
+        "self_ordered": need.room_self_ordered or None,
+        "never_preempts": need.never_preempts or None,
+    }
+    return {name: value for name, value in fields.items() if value is not None}
 
 
 def _resources_of(need: Need) -> list[Document]:
