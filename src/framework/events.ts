@@ -12,7 +12,7 @@ import { CallError, type Driver } from './driver.ts'
 import { takePreemptions } from './preemptions.ts'
 import type { SchedulerState } from './scheduler-state.ts'
 import { takeOperationStatus, takeStatus } from './statuses.ts'
-import { repeatQuestions, watchHeartbeat } from './upkeep.ts'
+import { askAboutAgent, watchHeartbeat } from './upkeep.ts'
 
 const MESSAGE_FAILED_OVER = 'Framework failed over'
 
@@ -85,7 +85,7 @@ export function handle(state: SchedulerState, event: AnyEvent, cx: Context): voi
     }
     case 'FAILURE': {
       const { agent_id, executor_id, status } = event.failure
-      if (executor_id === undefined) repeatQuestions(state, cx)
+      if (executor_id === undefined) askAboutAgent(state, agent_id?.value ?? '', cx)
       const what = defined({ agentId: agent_id?.value, executorId: executor_id?.value, status })
       callbacks.failure?.(what, driver)
       break

@@ -167,6 +167,17 @@ export class KnownTasks {
     if (known !== undefined) known.asked = true
   }
 
+  /** Marks the tasks of a lost agent about which the master has said nothing. Returns whether there are any. */
+  markAgentUnreconciled(agentId: string): boolean {
+    let isAny = false
+    for (const known of this.#tasks.values()) {
+      if (known.agentId !== agentId || known.state === 'TASK_UNREACHABLE') continue
+      known.asked = true
+      isAny = true
+    }
+    return isAny
+  }
+
   /** Marks the tasks that outlive their kills, which may have been lost. */
   markKilledUnreconciled(): void {
     for (const known of this.#tasks.values()) known.asked ||= known.kill !== undefined

@@ -52,9 +52,11 @@ export function askAboutTask(state: SchedulerState, taskId: string, cx: Context)
 /**
  * A new master does not know the tasks of an agent that has not returned. When it gives up on that
  * agent, it answers the open questions about them, whose pauses have grown long by then.
+ * No master reports the loss of a task that had ended, even if its final status is lost with the agent.
  */
-export function repeatQuestions(state: SchedulerState, cx: Context): void {
-  if (state.reconcileMs === RECONCILE_FIRST_MS) return
+export function askAboutAgent(state: SchedulerState, agentId: string, cx: Context): void {
+  const hasSilentTasks = state.tasks.markAgentUnreconciled(agentId)
+  if (!hasSilentTasks && state.reconcileMs === RECONCILE_FIRST_MS) return
   state.reconcileMs = RECONCILE_FIRST_MS
   cx.after('reconcile', 0, () => reconcile(state, cx))
 }

@@ -341,6 +341,22 @@ test('a status whose callback has failed is repeated, and its copies wait for th
   await w.stop()
 })
 
+test('it asks about the tasks of a lost agent, whose ends may be lost with it', async () => {
+  const seen: string[] = []
+  const update = ({ state }) => void seen.push(state)
+  const { w, master } = await setUp({ lostAfterMs: 2000, callbacks: { update } })
+  await master.update('t', 'TASK_RUNNING')
+  await master.say({ type: 'FAILURE', failure: { agent_id: { value: 'a1' } } })
+  await w.advance(1)
+  assert.is(master.of('RECONCILE').length, 1)
+  await master.reconciled('t', 'TASK_UNREACHABLE')
+  await w.advance(2100)
+  assert.equal([master.of('RECONCILE').length, seen], [2, ['TASK_RUNNING']])
+  await master.reconciled('t', 'TASK_UNREACHABLE')
+  assert.equal([master.of('KILL').length, seen], [1, ['TASK_RUNNING', 'TASK_LOST']])
+  await w.stop()
+})
+
 test('it asks about a task that outlives its kill', async () => {
   const { w, master, turn } = await setUp({ silenceMs: 5000 })
   await master.update('t', 'TASK_RUNNING')

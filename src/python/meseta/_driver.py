@@ -356,8 +356,8 @@ class Driver:
                     body = {**ids, "uuid": status["uuid"]["value"]}
                     session.send("ACKNOWLEDGE_OPERATION_STATUS", body, wants_answer=False)
             case "FAILURE" if "executor_id" not in event["failure"]:
-                self._tasks.questions.repeat_unanswered()
-                self._operations.repeat_unanswered()
+                for questions in (self._tasks.questions, self._operations):
+                    questions.doubt_agent(id_of(event["failure"], "agent_id"))
                 await _finished(scheduler.on_event(self, event))
             case "MESSAGE":
                 message = event["message"]

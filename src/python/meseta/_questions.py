@@ -34,10 +34,13 @@ class Questions:
         for question in self._all.values():
             question.ask_at, question.pause = 0, 1
 
-    def repeat_unanswered(self) -> None:
-        """A new master answers them only when it gives up on their agent."""
+    def doubt_agent(self, agent_id: str) -> None:
+        """For a lost agent. A new master answers questions about it only now.
+
+        No master reports the loss of a task that had ended, even if its final status is lost too.
+        """
         for question in self._all.values():
-            if question.pause > 1:
+            if question.agent_id in (agent_id, None):
                 question.ask_at, question.pause = 0, 1
 
     def due(self, now: float) -> list[Document]:

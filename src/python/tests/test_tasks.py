@@ -68,6 +68,14 @@ class Statuses(unittest.TestCase):
     def test_a_real_end_follows_a_loss_that_the_master_has_reported(self):
         self.assertEqual(self.news(status("GONE"), status("FINISHED", b"1")), [True, True])
 
+    def test_the_loss_of_an_agent_causes_questions_about_its_tasks(self):
+        self.tasks.add("other", "a2", 0)
+        self.news(status("RUNNING"))
+        self.tasks.questions.doubt_agent("a1")
+        self.assertEqual(
+            [each["task_id"] for each in self.tasks.questions.due(1)], [{"value": "t"}]
+        )
+
     def test_a_kill_is_repeated_if_the_master_reports_the_task_alive(self):
         self.tasks.note_kill("t", {"the": "kill"}, 0)
         self.assertIsNone(self.tasks.kill_for(status("RUNNING", b"1")))
