@@ -16,12 +16,13 @@ from ._launcher import Launcher
 from ._launches import id_of
 from ._login import Login, TlsFiles
 from ._messages import Document, log
-from ._needs import Need, requests_for
+from ._needs import Need
 from ._offers import Offer, OfferReader
 from ._old_tasks import OldTasks
 from ._questions import PASSING_SECONDS, Questions
 from ._session import Session
 from ._tasks import KnownTasks, Status, status_of
+from ._wants import Wants
 
 RECONCILE_PART = 1000
 OPEN_OPERATIONS = ("OPERATION_PENDING", "OPERATION_RECOVERING", "OPERATION_UNREACHABLE")
@@ -135,7 +136,7 @@ class Driver:
             self._tasks.add(task_id, agent_id, 0)
         self._old_tasks = OldTasks(may_exist=framework_id is not None)
         self._reader = OfferReader()
-        self._wanted: dict[Need, int] | None = None
+        self._wants = Wants(self._info.get("roles") or [self._info["role"]], self._session.send)
         self._has_started = False
 
     @property
@@ -194,19 +195,16 @@ class Driver:
         if not self._session.is_ending:
             self._session.end()
 
-    def want(self, needs: Mapping[Need, int]) -> None:
-        """Says how many tasks of each kind you want to launch. Offers stop while you want none."""
-        for need, count in needs.items():
-            if not isinstance(need, Need) or not isinstance(count, int):
-                raise TypeError(f"expected a Need and a whole number, not {need!r}: {count!r}")
-        before, self._wanted = self._wanted, {need: n for need, n in needs.items() if n > 0}
-        if self._wanted != before:
-            self._request(before or {})
+    def want(self, needs: Mapping[Need, int | None], *, whole_offers: bool = False) -> None:
+        """Says how many tasks of each kind you want to launch. Offers stop while you want none.
+
+        A count of None stands for as many as fit. With `whole_offers`, offers are not cut to size.
+        """
+        self._wants.replace(needs, whole_offers=whole_offers)
 
     def revive(self) -> None:
         """Asks for the resources that you have declined, unless you want no tasks."""
-        if self._wanted != {}:
-            self._session.send("REVIVE", {})
+        self._wants.revive()
 
     def launch(
         self, offer: Offer, tasks: Document | Iterable[Document], *, refuse_seconds: float = 5
@@ -265,27 +263,13 @@ class Driver:
             log.warning("dropped %s: the framework is not subscribed", kind)
 
     def _subscription(self) -> Document:
-        roles = self._info.get("roles") or [self._info["role"]]
         return {
             "framework_info": {**self._info, "id": {"value": self.framework_id}},
-            "suppressed_roles": roles if self._wanted == {} else [],
-            "requests": self._requests(),
+            **self._wants.subscription(),
             "compact_offers": {},
             "reuse_id": self._reuse_id,
             "report_dropped_calls": True,
         }
-
-    def _requests(self) -> list[Document]:
-        return [*requests_for(*each) for each in (self._wanted or {}).items()]
-
-    def _request(self, before: Mapping[Need, int]) -> None:
-        if not self._wanted:
-            self._session.send("SUPPRESS", {})
-            return
-        self._session.send("REQUEST", {"requests": self._requests()})
-        # REVIVE clears the filters, so for the same needs it would only bring back declined offers.
-        if any(count > before.get(need, 0) for need, count in self._wanted.items()):
-            self.revive()
 
     def _decline(self, offer_ids: Iterable[str], refuse_seconds: float) -> None:
         for body in self._reader.declines(offer_ids):
@@ -326,6 +310,7 @@ class Driver:
             case "ANSWER":
                 await self._on_answer(event["call"], event["answer"])
             case "TICK":
+                self._wants.renew_gangs(session.now)
                 self._reconcile()
                 await self._offer([])
             case "SUBSCRIBED":
@@ -335,9 +320,7 @@ class Driver:
                 self._tasks.questions.doubt_all()
                 self._operations.doubt_all()
                 self._reconcile()
-                # The answer to SUBSCRIBE does not check the needs, and they may have changed since.
-                if self._wanted is not None:
-                    self._request({})
+                self._wants.repeat()
                 await _finished(scheduler.on_subscribed(self))
             case "DISCONNECTED":
                 await _finished(scheduler.on_disconnected(self, event["reason"]))
@@ -411,9 +394,8 @@ class Driver:
         reasons: dict[Need, str] = {}
         for each in answer.get("unsatisfiable", ()):
             request = call["request"]["requests"][each["index"]]
-            for need in self._wanted or ():
-                if request in requests_for(need, request.get("count")):
-                    reasons.setdefault(need, each["reason"])
+            for need in self._wants.needs_behind(request):
+                reasons.setdefault(need, each["reason"])
         for need, reason in reasons.items():
             await _finished(self._scheduler.on_unsatisfiable(self, need, reason))
         code = error.get("code")
