@@ -294,7 +294,8 @@ export class Executors {
     const { template, addresses } = this.#options
     const { agent_id, hostname } = offer
     const room = new Room(offer)
-    const need = this.#need()
+    // The agent's attributes were compared as values, which is more exact than the patterns.
+    const { on: _, ...need } = this.#need()
     const shares = this.#localShares()
     const local = shares.get(addresses()[hostname] ?? '') ?? 0
     const count = local + this.#missing() - sum(shares.values())
