@@ -297,6 +297,9 @@ test('a scheduler subscribes, launches a task and gets its updates', slow, async
   await acknowledge('TASK_RUNNING')
   assert.is((await scheduler.call('KILL', { task_id: task.task_id })).status, 202)
   await acknowledge('TASK_KILLED')
+  const read = (path: string) => scheduler.call('READ_TASK_FILE', { task_id: task.task_id, path })
+  assert.is(JSON.parse((await read('stdout')).body).ended, true)
+  assert.equal([(await read('absent')).status, (await read('..')).status], [404, 403])
   const states = scheduler.events.flatMap(({ update }) => update?.status.state ?? [])
   assert.equal([...new Set(states)], ['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLED'])
   for (const event of scheduler.events) {

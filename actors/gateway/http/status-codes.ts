@@ -1,4 +1,5 @@
 /** HTTP statuses for refusals by the cluster: what Mesos returns in the same case. */
+import { isTaskFileCall } from '../../../protocol/task-files.ts'
 
 /** No answer, or not in time. Mesos clients retry only after 503. */
 const unavailable = new Set([
@@ -78,6 +79,15 @@ const scheduler: Readonly<Record<string, number>> = {
   UNKNOWN_FRAMEWORK: 400,
 }
 
+const taskFile: Readonly<Record<string, number>> = {
+  AGENT_DISCONNECTED: 503,
+  FRAMEWORK_REMOVED: 400,
+  NO_SANDBOX: 404,
+  TASK_NOT_STARTED: 503,
+  UNKNOWN_AGENT: 404,
+  UNKNOWN_TASK: 404,
+}
+
 /** Refusals that Mesos schedulers learn from events, if at all. The call itself was accepted. */
 const reportedByEvents = new Set([
   'AGENT_DISCONNECTED',
@@ -93,6 +103,7 @@ const reportedByEvents = new Set([
  * The status of a scheduler's call that passed the gateway's checks but was refused by the master.
  */
 export function schedulerStatus(code: string, call: string): number {
+  if (isTaskFileCall({ type: call })) return taskFile[code] ?? agentStatus(code)
   if (call === 'UPDATE_FRAMEWORK' && (code === 'INVALID_FRAMEWORK' || reportedByEvents.has(code)))
     return 400
   return scheduler[code] ?? (reportedByEvents.has(code) ? 202 : common(code))

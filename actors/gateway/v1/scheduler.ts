@@ -3,11 +3,12 @@
 import { shortenIds } from '../../../protocol/compact-offers.ts'
 import { type Call, type CallOf, validateCall } from '../../../protocol/scheduler.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
+import { isTaskFileCall } from '../../../protocol/task-files.ts'
 import { frameworkIdProblem } from '../../../protocol/v1/ids.ts'
 import type { GatewayContext } from '../context.ts'
 import { encodeRecord } from '../http/recordio.ts'
 import { ResponseStream } from '../http/response-stream.ts'
-import { CallRefused, checked, empty, refusal, streamResponse, text } from '../http/responses.ts'
+import { CallRefused, checked, empty, json, refusal, streamResponse, text } from '../http/responses.ts'
 import { schedulerStatus } from '../http/status-codes.ts'
 import type { Wire } from './protobuf/index.ts'
 import { answerWire, readCall } from './requests.ts'
@@ -41,6 +42,7 @@ async function answerCall(request: Request, context: GatewayContext): Promise<Re
     const subject = context.subjects.frameworkCall(call.framework_id.value)
     const sent = { ...shortened(call, context), stream_id }
     const send = () => context.cluster.call(subject, sent)
+    if (isTaskFileCall(call)) return json(await send())
     const isRetried = call.type === 'RECONCILE' || call.type === 'RECONCILE_OPERATIONS'
     await (isRetried ? context.cluster.retries.send(send) : send())
   } catch (error) {
