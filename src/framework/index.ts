@@ -2,6 +2,7 @@
 export type { DroppedCall } from '../../protocol/dropped-calls.ts'
 export type { AgentChoice } from './agent-choice.ts'
 export { type ActorsClient, type ActorsConnectOptions, connectActors } from './asking.ts'
+export type { TaskUpdate } from './callbacks.ts'
 export { type Connected, connectScheduler, type SchedulerConnectOptions } from './connect.ts'
 export { CallError, Driver } from './driver.ts'
 export { Executor, type ExecutorOptions } from './executor/definition.ts'
