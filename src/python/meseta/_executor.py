@@ -132,7 +132,7 @@ def _start_of(file: str, command: Command | None, container: Document) -> str:
             link = 'ln -s "$MESETA_EXECUTOR_PACKAGE" node_modules/meseta'
             lines += ["mkdir -p node_modules", f"[ -e node_modules/meseta ] || {link}"]
     if command is not None and not isinstance(command, str):
-        command = f"exec {shlex.join(map(os.fspath, command))}"
+        command = f"exec {shlex.join(map(str, command))}"
     if (start := command or usual) is None:
         raise ValueError(
             f"{file} is neither Python nor JavaScript, so the executor needs a command"

@@ -116,7 +116,7 @@ function display(terminal: Terminal, names: ReadonlyMap<string, string>) {
       ['TASK', 'COMMAND', 'AGENT', 'STATE', 'EXIT'].map((title) => terminal.color.dim(title)),
       all.map(({ spec, agentId, state, status }) => [
         spec.name,
-        spec.command.split(`; sleep ${pauseSeconds}`)[0]!.slice(0, commandWidth),
+        spec.command!.split(`; sleep ${pauseSeconds}`)[0]!.slice(0, commandWidth),
         agentName(agentId),
         paintState(state, terminal),
         String(exitStatusOf(status) ?? ''),
