@@ -19,6 +19,7 @@ import { REPEATS } from './support/sharing/workload.ts'
 const benchmarks = [
   'offers',
   'launch',
+  'executors',
   'saturation',
   'failover',
   'answers',
@@ -94,10 +95,13 @@ const ownOptions: Readonly<Record<string, { value?: string; names: readonly stri
     names: ['entities', 'entity-reads', 'entity-outage', 'entity-overload', 'tracing'],
   },
   part: { value: 'PART', names: ['actors', 'answers', 'failover', 'launch'] },
-  profile: { value: 'DIR', names: ['offers', 'launch', 'gateway', 'proxy', 'arrays', 'entities'] },
+  profile: {
+    value: 'DIR',
+    names: ['offers', 'launch', 'executors', 'gateway', 'proxy', 'arrays', 'entities'],
+  },
   repeats: {
     value: 'N',
-    names: ['gateway', 'gateway-tasks', 'python', 'sharing', 'saturation', 'tracing'],
+    names: ['gateway', 'gateway-tasks', 'python', 'executors', 'sharing', 'saturation', 'tracing'],
   },
   seed: { value: 'N', names: ['replay'] },
   skip: { value: 'N', names: ['replay'] },

@@ -13,6 +13,7 @@ export interface TaskStreamOptions {
   /** Maximum number of tasks on one offer. */
   readonly perOffer: number
   readonly each: Request
+  /** Unless `each` names an executor. */
   readonly command: string | (() => string)
   /** Other requests of its tasks. */
   readonly more?: Pick<TaskInfo, 'container' | 'limits'>
@@ -87,7 +88,9 @@ export class TaskStream {
         task_id: { value: id },
         agent_id: offer.agent_id,
         resources: room.take(each),
-        command: { value: typeof command === 'string' ? command : command() },
+        ...(each.executor
+          ? { executor: room.executor(each.executor) }
+          : { command: { value: typeof command === 'string' ? command : command() } }),
         ...more,
       })
       this.#acceptedAt.set(id, performance.now())
