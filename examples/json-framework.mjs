@@ -27,11 +27,12 @@ const encode = (type, body) =>
   JSON.stringify({ type, framework_id: id, [type.toLowerCase()]: body })
 const call = (type, body) => nc.publish(`${subject}.call`, encode(type, body))
 let task // its task_id and agent_id, from its launch until it is lost
-let silence // the timer for the next subscription
+let stream // the id of the current subscription
+let silence // fires when the master has been silent for too long
 let patienceMs = 0 // three heartbeats
 
 async function subscribe() {
-  clearTimeout(silence)
+  stream = undefined
   const framework_info = {
     id,
     name: 'json',
@@ -42,24 +43,23 @@ async function subscribe() {
   }
   const request = encode('SUBSCRIBE', { framework_info, reuse_id: patienceMs === 0 })
   const answer = await nc.request(`${subject}.call`, request, { timeout: 5000 }).catch(() => {})
-  const { error } = answer?.json() ?? {}
-  if (error && error.code !== 'NO_LEADER') throw new Error(error.message)
-  if (answer && !error) return
-  subscribeAfter(3000)
-  // Its broker may be cut off from the others.
-  await nc.reconnect()
+  const { error, stream_id } = answer?.json() ?? { error: { code: 'NO_LEADER' } }
+  stream = stream_id
+  // Its broker may be cut off from the others. After each reconnect, it subscribes again.
+  if (error?.code === 'NO_LEADER') await nc.reconnect()
+  else if (error) throw new Error(error.message)
 }
 
-function subscribeAfter(ms) {
-  clearTimeout(silence)
-  silence = setTimeout(subscribe, ms)
-}
-
-function onEvent({ type, subscribed, offers, update, error }) {
-  if (error) throw new Error(error.message)
+function onEvent({ type, stream_id, subscribed, offers, update, error }) {
+  // Each subscription ends the one before it with an error.
+  if (error && stream_id === stream) {
+    console.error(error.message)
+    process.exit(1)
+  }
   if (subscribed) console.log('subscribed', id.value)
   if (subscribed) patienceMs = 3000 * subscribed.heartbeat_interval_seconds
-  subscribeAfter(patienceMs)
+  clearTimeout(silence)
+  if (patienceMs > 0) silence = setTimeout(() => nc.reconnect(), patienceMs)
   // The launch or a status may have been lost. Without a task, this asks about earlier ones.
   if (subscribed || type === 'HEARTBEAT') call('RECONCILE', { tasks: task ? [task] : [] })
   offers?.offers.forEach(onOffer)
@@ -88,5 +88,6 @@ function onUpdate({ task_id, agent_id, state, uuid }) {
 }
 
 nc.subscribe(`${subject}.event`, { callback: (_error, message) => onEvent(message.json()) })
+const changes = nc.status()
 await subscribe()
-for await (const { type } of nc.status()) if (type === 'reconnect') subscribeAfter(1000)
+for await (const { type } of changes) if (type === 'reconnect') await subscribe()

@@ -45,13 +45,15 @@ const call = (type: string, body?: object) => nc.publish(`${subject}.call`, pack
 
 /** Its task_id and agent_id, from its launch until it is lost. */
 let task: Document
-/** The timer for the next subscription. */
+/** The id of the current subscription. */
+let stream: string | undefined
+/** Fires when the master has been silent for too long. */
 let silence: NodeJS.Timeout | undefined
 /** Three heartbeats of the master. */
 let patienceMs = 0
 
 async function subscribe(): Promise<void> {
-  clearTimeout(silence)
+  stream = undefined
   const framework_info = {
     id: framework_id,
     name: 'plain',
@@ -64,26 +66,25 @@ async function subscribe(): Promise<void> {
   // An earlier run has torn down the framework with this id.
   const request = pack('SUBSCRIBE', { framework_info, reuse_id: patienceMs === 0 })
   const answer = await nc.request(`${subject}.call`, request, { timeout: 5000 }).catch(() => {})
-  const error = answer && packr.unpack(answer.data).error
-  if (error && error.code !== 'NO_LEADER') throw new Error(`${error.code}: ${error.message}`)
-  if (answer && !error) return
-  subscribeAfter(3000)
-  // Its broker may be cut off from the others.
-  await nc.reconnect()
+  const { error, stream_id } = answer ? packr.unpack(answer.data) : { error: { code: 'NO_LEADER' } }
+  stream = stream_id
+  // Its broker may be cut off from the others. After each reconnect, it subscribes again.
+  if (error?.code === 'NO_LEADER') await nc.reconnect()
+  else if (error) throw new Error(`${error.code}: ${error.message}`)
 }
 
-function subscribeAfter(ms: number): void {
-  clearTimeout(silence)
-  silence = setTimeout(subscribe, ms)
-}
-
-function onEvent({ type, subscribed, offers, update, error }: Document): void {
-  if (error) throw new Error(error.message)
+function onEvent({ type, stream_id, subscribed, offers, update, error }: Document): void {
+  // Each subscription ends the one before it with an error.
+  if (error && stream_id === stream) {
+    console.error(error.message)
+    process.exit(1)
+  }
   if (subscribed) {
     console.log(`framework ${framework_id.value}`)
     patienceMs = 3000 * subscribed.heartbeat_interval_seconds
   }
-  subscribeAfter(patienceMs)
+  clearTimeout(silence)
+  if (patienceMs > 0) silence = setTimeout(() => nc.reconnect(), patienceMs)
   // The launch or a status may have been lost. Without a task, this asks about earlier ones.
   if (subscribed || type === 'HEARTBEAT') call('RECONCILE', { tasks: task ? [task] : [] })
   for (const offer of offers?.offers ?? []) onOffer(offer)
@@ -118,5 +119,6 @@ function onUpdate({ task_id, agent_id, state, uuid }: Document): void {
 
 // Listening before subscribing, the framework misses nothing.
 nc.subscribe(`${subject}.event`, { callback: (_error, { data }) => onEvent(packr.unpack(data)) })
+const changes = nc.status()
 await subscribe()
-for await (const { type } of nc.status()) if (type === 'reconnect') subscribeAfter(1000)
+for await (const { type } of changes) if (type === 'reconnect') await subscribe()

@@ -15,6 +15,7 @@
  *     meseta service run s1 --login actors --mem 256MB -- meseta start --name s1 state --work-dir state
  *     meseta framework run numbered --login actors -- npx tsx examples/state-framework.mts
  */
+import { setTimeout } from 'node:timers/promises'
 import { connectScheduler, connectState, type Driver, Room } from 'meseta'
 import { isTerminal, type Offer } from 'meseta/protocol'
 
@@ -32,7 +33,19 @@ async function takeNumbers(): Promise<number[]> {
   }
 }
 
-const waiting = await takeNumbers()
+/** The state's node may still be starting. */
+async function takeNumbersPatiently(): Promise<number[]> {
+  for (;;) {
+    try {
+      return await takeNumbers()
+    } catch (error) {
+      console.error(`waiting for the state: ${(error as Error).message}`)
+      await setTimeout(1000)
+    }
+  }
+}
+
+const waiting = await takeNumbersPatiently()
 /** The number of each task that was launched, by its id. */
 const numbers = new Map<string, number>()
 
