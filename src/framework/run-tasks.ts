@@ -8,6 +8,7 @@
  */
 
 import type {
+  CommandInfo,
   CommandUri,
   Environment,
   ExecutorInfo,
@@ -22,18 +23,21 @@ import { defined } from '../base/defined.ts'
 import { toMillis } from '../resources/scalar.ts'
 import { Ring } from '../runtime/actor/ring.ts'
 import type { Driver } from './driver.ts'
-import type { Need, Unsatisfiable } from './needs.ts'
+import { encodeInput } from './executor/values.ts'
+import { checkNeed, type Need, type Unsatisfiable } from './needs.ts'
 import { type Request, Room } from './placement.ts'
 import type { Preemption } from './preemptions.ts'
 import type { SchedulerCallbacks } from './scheduler.ts'
 import { withPorts } from './task-info.ts'
 
-/** One command to run. */
+/** One command to run, or one input for its `executor`. */
 export interface TaskSpec extends Request {
   /** Unique in the list, and the prefix of the task's id. */
   readonly name: string
   /** With `shell` a line for `sh -c`, otherwise the program (`args` then begins with its name). */
-  readonly command: string
+  readonly command?: string
+  /** For the function of its executor: a value that JSON can hold, or bytes. */
+  readonly input?: unknown
   readonly args?: readonly string[]
   readonly shell?: boolean
   readonly env?: Readonly<Record<string, string>>
@@ -142,7 +146,7 @@ export class TaskRun {
   #stopping = false
   #isDone = false
 
-  /** @throws TypeError if two tasks have the same name */
+  /** @throws TypeError if two tasks have the same name, or one does not say what runs it */
   constructor(options: RunTasksOptions) {
     this.#options = options
     this.#all = options.tasks.map((spec) => ({
@@ -159,6 +163,7 @@ export class TaskRun {
     }))
     for (const entry of this.#all) {
       const { name } = entry.spec
+      checkSpec(entry.spec, options.group)
       if (this.#byName.has(name))
         throw new TypeError(`two tasks have the name '${name}': give each its own`)
       this.#byName.set(name, entry)
@@ -198,8 +203,8 @@ export class TaskRun {
     return kinds.map(({ need, waiting }) => ({ ...need, ...(isCounted && { count: waiting }) }))
   }
 
-  #kindOf({ cpus, mem, disk, gpus, revocable, volumes, publish }: TaskSpec): Kind {
-    const need = defined({ cpus, mem, disk, gpus, revocable, volumes, publish })
+  #kindOf({ cpus, mem, disk, gpus, revocable, volumes, publish, executor }: TaskSpec): Kind {
+    const need = defined({ cpus, mem, disk, gpus, revocable, volumes, publish, executor })
     const key = JSON.stringify(need)
     const kind = this.#kinds.get(key) ?? { need, waiting: 0 }
     this.#kinds.set(key, kind)
@@ -325,14 +330,9 @@ export class TaskRun {
       agent_id: offer.agent_id,
       resources: room.take(spec),
       labels: LABELS,
-      command: {
-        value: spec.command,
-        shell: spec.shell ?? spec.args === undefined,
-        ...(spec.args && { arguments: [...spec.args] }),
-        ...(environment && { environment }),
-        ...(spec.user !== undefined && { user: spec.user }),
-        ...(spec.uris && { uris: [...spec.uris] }),
-      },
+      ...(spec.executor
+        ? { executor: room.executor(spec.executor), ...encodeInput(spec.input, LABELS) }
+        : { command: commandOf(spec, environment) }),
       ...(container && { container }),
       ...(spec.limits && { limits: spec.limits }),
       ...(spec.healthCheck && { health_check: withVariables(spec.healthCheck, environment) }),
@@ -444,6 +444,35 @@ function sumOf(requests: readonly Request[]): Request {
     volumes: requests.flatMap(({ volumes = [] }) => volumes),
     publish: requests.flatMap(({ publish = [] }) => publish),
   }
+}
+
+const OF_COMMANDS = ['command', 'args', 'env', 'secrets', 'user', 'uris', 'container'] as const
+
+function checkSpec(spec: TaskSpec, group: TaskGroup | undefined): void {
+  const { name, command, executor, input } = spec
+  const refuse = (problem: string) => {
+    throw new TypeError(`the task '${name}' ${problem}`)
+  }
+  if (executor === undefined) {
+    if (command === undefined) refuse('needs a command or an executor')
+    if (input !== undefined) refuse('has an input, so it needs an executor')
+    return
+  }
+  checkNeed(spec)
+  if (group !== undefined) refuse('is in a group, so it cannot have an executor')
+  const shared = OF_COMMANDS.find((field) => spec[field] !== undefined)
+  if (shared !== undefined) refuse(`shares the process of its executor, so give ${shared} to that`)
+}
+
+function commandOf(spec: TaskSpec, environment: Environment | undefined): CommandInfo {
+  return defined({
+    value: spec.command,
+    shell: spec.shell ?? spec.args === undefined,
+    arguments: spec.args && [...spec.args],
+    environment,
+    user: spec.user,
+    uris: spec.uris && [...spec.uris],
+  })
 }
 
 function withVariables(check: HealthCheck, environment: Environment | undefined): HealthCheck {
