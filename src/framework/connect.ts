@@ -11,7 +11,13 @@ import { splitAddresses } from '../adapters/nats/address.ts'
 import { findLocalCluster } from '../adapters/nats/local-clusters.ts'
 import { natsTransport } from '../adapters/nats/nats.ts'
 import { type TlsFiles, tlsOption } from '../adapters/nats/tls-files.ts'
-import { type Ports, startNode, type Transport, TransportError } from '../runtime/index.ts'
+import {
+  type Context,
+  type Ports,
+  startNode,
+  type Transport,
+  TransportError,
+} from '../runtime/index.ts'
 import { CallError, type Driver } from './driver.ts'
 import { readLogin, underLogin } from './login.ts'
 import {
@@ -87,8 +93,10 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
   let driver: Driver | undefined
   const thrown: unknown[] = []
   const callbacks = noting(options.callbacks, (error) => thrown.push(error))
-  const spec = scheduler({ ...allowed, callbacks }, (started) => {
+  let context: Context | undefined
+  const spec = scheduler({ ...allowed, callbacks }, (started, cx) => {
     driver = started
+    context = cx
   })
   let crash = () => {}
   const crashed = new Promise<void>((resolve) => {
@@ -119,6 +127,14 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
     const cell = node.cell(SCHEDULER_ID)
     if (cell !== undefined) node.call(cell, run)
   }
+  // By itself, the scheduler would learn of a lost broker only when it has the next one.
+  node.connections.onStatus((_, { type }) => {
+    if (driver?.ended) return
+    const reason = 'the connection to the broker was interrupted'
+    if (type === 'disconnected') enter(() => context?.raise({ type: 'LOST', reason }))
+    // As for a new leader, it subscribes without waiting for its last attempt.
+    if (type === 'reconnected') enter(() => context?.raise({ type: 'LEADER' }))
+  })
   const leave = async () => {
     // Preceding calls are still waiting as turns, which stopping would drop.
     if (node.cell(SCHEDULER_ID) !== undefined) {

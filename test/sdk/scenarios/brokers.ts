@@ -27,7 +27,7 @@ const routed = { routes: { to: [] } }
 
 topic.scenario(
   'the only broker restarts, and refuses the login for a while',
-  'the framework hears that it is disconnected, keeps trying, and subscribes again. Its tasks go on',
+  'the framework hears at once that it is disconnected, keeps trying, and subscribes again. Its tasks go on',
   async (sdk) => {
     const admitting = (token: string) => `authorization { token: ${token} }`
     const before = await broker(sdk, { config: admitting('right') })
@@ -36,10 +36,10 @@ topic.scenario(
     await program.launch({ id: 'one', command: 'sleep 600' })
     await program.status('one', 'TASK_RUNNING')
     await sdk.together(before.kill)
+    await program.next('disconnected', {}, 3000)
     const after = await broker(sdk, { port: before.port, config: admitting('other') })
     await until(() => /authorization violation/i.test(program.log), { what: 'the refusal' })
     await sdk.together(() => after.reload(admitting('right')))
-    await program.next('disconnected')
     await program.next('subscribed')
     await program.do('framework.kill', { task: 'one' })
     await program.status('one', 'TASK_KILLED')
