@@ -7,6 +7,7 @@ import { nkeys } from 'nats'
 import { brokerName } from '../../protocol/broker-names.ts'
 import { natsTransport } from '../../src/adapters/nats/nats.ts'
 import { startNatsServer } from '../../src/adapters/nats/nats-server.ts'
+import { connectionVariables } from '../../src/submit/framework-login.ts'
 import { certificateAuthority } from '../support/certificates.ts'
 import { freePorts } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -64,7 +65,7 @@ ${readFileSync(authority.caFile)}`,
     return connection
   }
   const knows = ({ port }) => readFileSync(file, 'utf8').includes(`:${port + 1}"`)
-  return { connect, knows, file }
+  return { connect, knows, file, credentialsFile }
 }
 
 const failureOf = (connecting) => connecting.then(assert.unreachable, ({ message }) => message)
@@ -95,6 +96,20 @@ test('a login that has seen the restored cluster never uses an old server again'
   await restored.powerOff()
   for (const each of [old, ofAnEarlierRelease])
     assert.match(await failureOf(ann.connect(each)), /a restore from a backup has replaced it/)
+})
+
+test('"framework run" passes on the servers that its login has learned, and no replaced one', async () => {
+  const [ann, old, restored] = [login(), await server(), await server({ generation: 7 })]
+  const settings = { nats_url: old.url, nats_credentials: ann.credentialsFile, cluster: 'shop' }
+  assert.is(connectionVariables(settings, {}).MESETA_NATS_URL, old.url)
+  await (await ann.connect(old)).close()
+  await old.retire(restored, 7)
+  await ann.connect(old)
+  assert.equal(connectionVariables({ ...settings, nats_ca: authority.caFile }, {}), {
+    MESETA_NATS_URL: restored.url,
+    MESETA_CLUSTER: 'shop',
+    MESETA_NATS_CA: authority.caFile,
+  })
 })
 
 test('a greeting alone does not end a generation', async () => {

@@ -38,6 +38,16 @@ topic.scenario(
   },
 )
 
+topic.scenario('an address has no port', 'the port is 4222', async (sdk) => {
+  const texts = ['Broker-1', 'tls://ann:a@broker-1/', '10.0.0.1', 'fd00:0::1', 'nats://[fd00::1]']
+  const hosts = ['broker-1', 'broker-1', '10.0.0.1', '[fd00::1]', '[fd00::1]']
+  const spelled = await sdk.program().do('addresses.spell', { texts })
+  assert.equal(
+    spelled,
+    hosts.map((host) => `${host}:4222`),
+  )
+})
+
 topic.scenario(
   'an address is malformed, or begins with `ws://`',
   'the error `CONNECT_FAILED` says how to write it, even if other addresses are right',
