@@ -76,7 +76,7 @@ export function hostOf(text: string): string {
 /** A valid address in one spelling, so that addresses can be compared: `host:port`. */
 export function hostAndPortOf(text: string): string {
   const rest = parseAddress(text).address.replace(/^[\w+.-]+:\/\//, '')
-  const port = /^(?:\[.*\]|[^:]*):(\d+)/.exec(rest)?.[1] ?? 4222
+  const port = /^(?:\[.*\]|[^:]*):(\d+)(?:$|[/?#])/.exec(rest)?.[1] ?? 4222
   return `${urlOf(rest).hostname}:${Number(port)}`
 }
 
