@@ -180,12 +180,19 @@ export function clusterOf(options: ClusterOptions): {
   readonly ports: Ports
   readonly cluster: string
 } {
+  const { ports, cluster } = locate(options)
+  return { ports, cluster }
+}
+
+/** Without `brokers` if the ports are given. */
+function locate(options: ClusterOptions): { ports: Ports; cluster: string; brokers?: Brokers } {
   const { ports, cluster } = options
   if (ports !== undefined)
     return { ports, cluster: cluster || ports.host.env().MESETA_CLUSTER || defaultCluster }
-  const brokers = brokersOf(options)
-  const transport = transportTo(brokers)
-  return { ports: systemPorts({ transport, log: { level: 'warn' } }), cluster: brokers.cluster }
+  // The environment is a port too, so the transport is replaced once that can be read.
+  const real = systemPorts({ transport: natsTransport({ servers: [] }), log: { level: 'warn' } })
+  const brokers = brokersOf(options, real.host.env())
+  return { ports: { ...real, transport: transportTo(brokers) }, cluster: brokers.cluster, brokers }
 }
 
 /** Where the cluster is and how to log in, from all sources. */
@@ -197,15 +204,18 @@ interface Brokers {
 }
 
 /** An empty option or variable counts as absent. `src/python/meseta/_login.py` has the same rules. */
-function brokersOf(options: ClusterOptions): Brokers {
+function brokersOf(
+  options: ClusterOptions,
+  all: Readonly<Record<string, string | undefined>>,
+): Brokers {
   const given = splitAddresses([options.servers ?? []].flat().join(','))
   // The login in the environment is meant for its brokers, and must not reach others.
-  const env = given.length > 0 ? {} : process.env
+  const env = given.length > 0 ? {} : all
   const servers = given.length > 0 ? given : splitAddresses(env.MESETA_NATS_URL ?? '')
   const credentialsFile = options.credentialsFile || env.MESETA_NATS_CREDENTIALS || undefined
   const { MESETA_NATS_CA: ca, MESETA_NATS_CERT: cert, MESETA_NATS_KEY: key } = env
   const tls = options.tls ?? { ca, cert, key }
-  const cluster = options.cluster || process.env.MESETA_CLUSTER || undefined
+  const cluster = options.cluster || all.MESETA_CLUSTER || undefined
   const problem = cluster && clusterNameProblem(cluster)
   if (problem) throw new TransportError('CONNECT_FAILED', problem)
   const isNamed = [...servers, credentialsFile, tls.ca, tls.cert, tls.key].some(Boolean)
@@ -231,8 +241,7 @@ function transportTo({ servers, credentialsFile, tls }: Brokers, subject?: strin
 
 /** The options that the login allows, and ports whose connection follows the leader. */
 async function prepare(options: SchedulerConnectOptions) {
-  const { ports, cluster } = clusterOf(options)
-  const brokers = options.ports ? undefined : brokersOf(options)
+  const { ports, cluster, brokers } = locate(options)
   const login = await readLogin(ports, brokers?.credentialsFile)
   const allowed = await underLogin(options, login, ports, cluster)
   const subject = subjects(cluster).frameworkCall(allowed.framework.id?.value ?? newFramework)
