@@ -89,7 +89,7 @@ export async function connectScheduler(options: SchedulerConnectOptions): Promis
     settle = { resolve, reject }
   })
   // An unhandled rejection of `ended` must not end the program.
-  ended.catch(() => {})
+  void ended.catch(() => {}).then(() => driver?.files.close())
   let driver: Driver | undefined
   const thrown: unknown[] = []
   const callbacks = noting(options.callbacks, (error) => thrown.push(error))
