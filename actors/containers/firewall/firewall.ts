@@ -105,7 +105,10 @@ export class Firewall implements HostFirewall {
 
   stop(): Promise<void> {
     this.#isStopping = true
-    return this.update()
+    // A supervisor may start the actor again.
+    return this.update().finally(() => {
+      this.#isStopping = false
+    })
   }
 
   update(joined?: ContainerPaths): Promise<void> {
