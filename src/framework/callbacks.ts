@@ -3,16 +3,13 @@ import type { DroppedCall } from '../../protocol/dropped-calls.ts'
 import type { MasterInfo } from '../../protocol/v1/agent.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { InverseOffer, Offer } from '../../protocol/v1/offer.ts'
-import type { OperationStatus, TaskStatus } from '../../protocol/v1/status.ts'
+import type { OperationStatus } from '../../protocol/v1/status.ts'
 import type { CallError, Driver } from './driver.ts'
 import type { Need, Unsatisfiable } from './needs.ts'
 import type { Preemption } from './preemptions.ts'
+import type { TaskUpdate } from './reported-tasks.ts'
 
-/** A status as the SDK reports it. */
-export interface TaskUpdate extends TaskStatus {
-  /** This is the real end of a task that was reported as lost before. */
-  readonly was_lost?: true
-}
+export type { TaskUpdate }
 
 /** The callbacks of a framework. An exception in one ends the framework with that error. */
 export interface SchedulerCallbacks {

@@ -11,7 +11,6 @@ import { LRUCache } from 'lru-cache'
 import { volumeLabel } from '../../protocol/task-volumes.ts'
 import { isTerminal, type TaskState, type TaskStatus } from '../../protocol/v1/status.ts'
 import { hex } from '../base/uuid.ts'
-import type { TaskUpdate } from './callbacks.ts'
 
 const LOST_AFTER_MS = 30_000
 const ENDS_MAX = 100_000
@@ -22,6 +21,12 @@ const losses: ReadonlySet<TaskState> = new Set([
   'TASK_GONE_BY_OPERATOR',
   'TASK_LOST',
 ])
+
+/** A status as the SDK reports it. */
+export interface TaskUpdate extends TaskStatus {
+  /** This is the real end of a task that was reported as lost before. */
+  readonly was_lost?: true
+}
 
 /** What to do with a status. */
 export type Verdict =
