@@ -9,9 +9,7 @@ from typing import Any
 
 from ._executor import Executor, check_executor_task
 from ._messages import Document
-from ._needs import SCALARS, Volume, millis, with_executor
-from ._needs import Need as Need
-from ._needs import request_for as request_for
+from ._needs import SCALARS, Need, Volume, millis, with_executor
 from ._patterns import matches, value_of
 from ._task_info import Command, Uri, check_fields, command_of, new_task_id, with_ports
 from ._values import encode_input
