@@ -1,15 +1,20 @@
 """Write frameworks for Meseta. The manual's page docs/develop/python.md explains how."""
 
+from ._calls import TaskKilled
 from ._driver import Driver, Scheduler
+from ._executor import Executor
 from ._files import TaskFileEntry, TaskFiles
 from ._messages import Document, MesetaError
 from ._needs import Need, Port, Volume
 from ._offers import Offer
+from ._serve import ExecutorTask, serve_tasks
 from ._tasks import Status
 
 __all__ = [
     "Document",
     "Driver",
+    "Executor",
+    "ExecutorTask",
     "MesetaError",
     "Need",
     "Offer",
@@ -18,5 +23,7 @@ __all__ = [
     "Status",
     "TaskFileEntry",
     "TaskFiles",
+    "TaskKilled",
     "Volume",
+    "serve_tasks",
 ]
