@@ -147,6 +147,8 @@ export const GetServices = list(
       services: Type.Array(ServiceState),
       /** Up to 100 of those with routes, if no proxy has asked for the routes lately. */
       without_proxy: Type.Optional(Type.Array(Type.String())),
+      // COMPAT(0.9.0): its schedulers leave this out, and refuse documents with `project_networks`.
+      has_networks: Type.Optional(Type.Boolean()),
     }),
   },
   { with_metrics: Type.Optional(Type.Boolean()) },

@@ -158,6 +158,8 @@ test('hosts learn the other addresses of a host', async () => {
 test('a plan says where the rules will not hold, and what reachable_from does not open', async () => {
   const warningsOf = async (service: object) =>
     (await plan({ service })).warnings.map(({ message }) => message).join('\n')
+  // The agents of this world do not run on Linux.
+  assert.match(await warningsOf({ 'shop/db': db() }), /open to all tasks on a1, where the rules/)
   assert.match(
     await warningsOf({ 'shop/db': db({ user: 'root' }) }),
     /as root, who belongs to no single team/,

@@ -55,9 +55,10 @@ export async function targetOf(client: ClusterClient, project: Project): Promise
   const own = namesIn(project)
   const full = (name: string) => qualifyName(name, role)
   const { localHosts, hasOtherHosts } = await findLocalAgents(client, project, contents)
-  const [homes, team] = await Promise.all([
+  const [homes, team, { get_services }] = await Promise.all([
     Promise.all(own.work.map(async (name) => [name, await homesOf(client, full(name))] as const)),
     teamOf(client, role),
+    callScheduler(client, GetServices, {}),
   ])
   const running = own.work.filter((name) => service.has(name))
   const instances = await Promise.all(running.map((name) => instancesOf(client, full(name))))
@@ -77,6 +78,7 @@ export async function targetOf(client: ClusterClient, project: Project): Promise
     ...contents,
     team,
     formerDefaults,
+    lacksNetworks: get_services.has_networks !== true,
     isMemoryLimited: team?.memory_limit ?? false,
     removed: new Map(homes.map(([name, [home]]) => [name, { labels: home?.labels }])),
     hasOwnData(name, path) {

@@ -71,7 +71,11 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
       }
       const records = visible.map(({ document }) => document)
       answer.listed({
-        get_services: { services: entries(visible, describe), ...withoutProxy(state, records) },
+        get_services: {
+          services: entries(visible, describe),
+          ...withoutProxy(state, records),
+          has_networks: true,
+        },
       })
     })
   },

@@ -134,6 +134,8 @@ export interface Links {
   readonly isEarlier: boolean
   /** Leaves what the file does not say as it is stored. */
   readonly isAsBefore: boolean
+  /** Whether the document may have `project_networks`. */
+  readonly hasNetworks: boolean
 }
 
 /** Docker's time between the stop signal and SIGKILL, in seconds. */
@@ -174,7 +176,7 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
     gpus: gpusOf(value, findings),
     net: main.net,
     ...(!links.isEarlier && identityOf(group, links, project)),
-    ...(!links.isEarlier && accessOf(group, links, project)),
+    ...(links.hasNetworks && networkFields(group, links, project)),
     health: healthOf(main),
     place: placeWith(placeOf(value, findings), links.place),
     kill_grace: Math.max(...[main, ...(links.isEarlier ? [] : sidecars)].map(graceOf)),
@@ -192,7 +194,7 @@ export function documentOf(group: Group, links: Links, project: Project): Fields
   return withOwnFields(JSON.parse(JSON.stringify(document)), value.get('x-meseta')?.plain() ?? {})
 }
 
-function accessOf({ kind, main }: Group, { isAsBefore }: Links, project: Project): Fields {
+function networkFields({ kind, main }: Group, { isAsBefore }: Links, project: Project): Fields {
   const project_networks = projectNetworksOf(main, project)
   if (kind === 'service') return { project_networks }
   // Any change would run the job of an earlier release again.

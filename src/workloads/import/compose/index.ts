@@ -169,7 +169,18 @@ function convert(
     const isEarlier = isAsBefore && isOfEarlierRelease(main.stored)
     const isStep = awaiting(main.key, members).length > 0
     const labels = cluster === undefined ? {} : volumeLabels(group, cluster, isAsBefore)
-    const links = { labels, after, aliases, ports, place, isStep, isEarlier, isAsBefore }
+    const hasNetworks = !isEarlier && !cluster?.lacksNetworks
+    const links = {
+      labels,
+      after,
+      aliases,
+      ports,
+      place,
+      isStep,
+      isEarlier,
+      isAsBefore,
+      hasNetworks,
+    }
     const made = findings.attempt(() => documentOf(group, links, project))
     if (made === undefined) return []
     const present = isOneHost ? undefined : cluster?.[kind].get(name)

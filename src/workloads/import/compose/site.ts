@@ -34,6 +34,8 @@ export interface ClusterFacts {
   readonly job: ReadonlyMap<string, Fields>
   /** The fields of its services that keep a former default, by short name. */
   readonly formerDefaults?: ReadonlyMap<string, readonly FormerDefault[]>
+  // COMPAT(0.9.0): its schedulers refuse documents with `project_networks`.
+  readonly lacksNetworks?: boolean
   /** The `labels` that removed services have left with their data, by short name. */
   readonly removed?: ReadonlyMap<string, Fields>
   /** Whether instances of the service have data of their own at this path, even if it was removed. */

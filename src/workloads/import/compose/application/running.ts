@@ -30,7 +30,7 @@ export function withRunningKept(
     const fields = Object.keys(document).filter(
       (key) => !UNSEEN.includes(key) && !isDeepStrictEqual(document[key], asBefore[key]),
     )
-    const words = fields.map((field) => (field === 'ports' ? 'private ports' : field))
+    const words = fields.map((field) => WORDS[field] ?? field)
     return words.length > 0 ? [`${name} (${words.join(', ')})`] : []
   })
   if (lacks.length > 0)
@@ -42,3 +42,8 @@ export function withRunningKept(
 
 /** No key of the file stands for these fields. */
 const UNSEEN = ['labels', 'all_ports', 'retries', 'update']
+
+const WORDS: Readonly<Record<string, string>> = {
+  ports: 'private ports',
+  project_networks: 'networks',
+}
