@@ -6,6 +6,9 @@
  * - A task without a volume is lost if the master still cannot reach it after `lostAfterMs`.
  * - A task that runs after its reported end must be killed, because nobody else would stop it.
  * - The master's copy of a final status has no `data`, so the author waits for the executor's own.
+ *
+ * Only here may an author lack PARTITION_AWARE. As in Mesos, an unreachable task with a volume then
+ * gets a TASK_LOST that is not final.
  */
 import { LRUCache } from 'lru-cache'
 import { volumeLabel } from '../../protocol/task-volumes.ts'
@@ -112,7 +115,8 @@ export class ReportedTasks {
     if (isTerminal(status.state) && !isCopy(status)) {
       // An earlier instance has acknowledged the real end in the meantime.
       const isForgotten = status.state === 'TASK_GONE' && status.reason === 'REASON_RECONCILIATION'
-      return this.#end(isForgotten ? (copy ?? status) : status, false)
+      const end = isForgotten ? (copy ?? status) : status
+      return this.#end(end, this.#isAway(taskId) && !losses.has(end.state))
     }
     const task = this.#live.get(taskId) ?? this.#add(taskId)
     task.hasVolume ||= status.labels?.labels?.some(({ key }) => key === volumeLabel) === true
@@ -125,7 +129,15 @@ export class ReportedTasks {
     if (status.state === 'TASK_UNKNOWN' && !this.isPartitionAware)
       return this.#end({ ...status, state: 'TASK_LOST' }, false)
     if (nowMs >= this.deadlineOf(taskId)) return this.#giveUp(status)
-    return this.isPartitionAware ? this.#progress(task, status) : SKIP
+    if (this.isPartitionAware) return this.#progress(task, status)
+    // No later loss will come, so this author must hear of it now. The task may return.
+    const isNews = task.hasVolume && this.states.delete(taskId)
+    return isNews ? { type: 'tell', status: { ...status, state: 'TASK_LOST' } } : SKIP
+  }
+
+  /** Whether TASK_LOST has only stood for TASK_UNREACHABLE. */
+  #isAway(taskId: string): boolean {
+    return this.#live.has(taskId) && !this.states.has(taskId)
   }
 
   #add(taskId: string): Live {

@@ -117,7 +117,7 @@ topic.scenario(
 
 topic.scenario(
   'an agent stays unreachable for 30 s, or for the time that you choose',
-  'its tasks end as `TASK_LOST`, unless they have a persistent volume. If it returns, the SDK kills those that still run, and reports each real end with `was_lost`',
+  'its tasks without a persistent volume end as `TASK_LOST`. If it returns, the SDK kills those that still run, and reports each real end with `was_lost`',
   async (sdk) => {
     const cluster = await impatientCluster()
     const role = `role-${sdk.language}`
@@ -159,6 +159,10 @@ topic.scenario(
     const unreachable = sdk.language === 'python' ? ['TASK_UNREACHABLE'] : []
     const expected = ['TASK_RUNNING', ...unreachable, 'TASK_LOST', 'TASK_KILLED']
     assert.equal(statesOf(program, 'stays'), expected)
+    await program.status('database', 'TASK_RUNNING')
+    // The JavaScript program does not name PARTITION_AWARE.
+    const away = sdk.language === 'python' ? 'TASK_UNREACHABLE' : 'TASK_LOST'
+    assert.equal(statesOf(program, 'database'), ['TASK_RUNNING', away, 'TASK_RUNNING'])
     assert.equal(await program.do('tasks.states'), { database: 'TASK_RUNNING' })
   },
 )

@@ -50,6 +50,15 @@ test('without PARTITION_AWARE, every loss is one TASK_LOST', () => {
   assert.equal(told, ['skip', 'LOST', 'skip'])
 })
 
+test('without PARTITION_AWARE, a task with a volume is lost at once, and may return', () => {
+  const hear = task({ isAware: false, hasVolume: true })
+  assert.is(hear('RUNNING', real(1)), 'RUNNING')
+  assert.equal([hear('UNREACHABLE'), hear('UNREACHABLE', {}, 60)], ['LOST', 'skip'])
+  assert.is(hear('RUNNING', {}, 70), 'RUNNING')
+  assert.is(hear('UNREACHABLE', {}, 80), 'LOST')
+  assert.is(hear('FINISHED', real(2), 90), 'FINISHED after its loss')
+})
+
 test("the master's copy of an end waits for the real one, unless that was acknowledged", () => {
   const [waiting, late] = [task({}), task({})]
   assert.equal([waiting('FINISHED', copy), waiting('FINISHED', real(1))], ['await', 'FINISHED'])
