@@ -33,6 +33,8 @@ export interface CustomState {
   login: Volume | undefined
   /** Its unfinished tasks. */
   readonly tasks: Map<string, TaskInfo>
+  /** Whether its container is about to get the limits for these tasks. */
+  isResizing: boolean
   /** Format of its last call, which answers and events use too. */
   format: Format
   /** Number of LAUNCH and LAUNCH_GROUP events that this actor has published. */
@@ -53,6 +55,7 @@ export function newCustomState(args: CustomArgs): CustomState {
     login: undefined,
     tasks: new Map(args.tasks?.map((task) => [task.task_id.value, task])),
     container: newContainer(args.run, args.context.support),
+    isResizing: false,
     format: 'msgpack',
     launches: 0,
     subscribed: false,

@@ -89,13 +89,23 @@ function sendEvent(state: CustomState, event: api.Event, cx: Context): void {
   else if (event.type === 'LAUNCH' || event.type === 'LAUNCH_GROUP') {
     const sent = publishLaunch(state, event, cx)
     for (const task of sent) state.tasks.set(task.task_id.value, task)
-    if (sent.length > 0) resize(state.container, containerConfigOf(state), cx)
+    if (sent.length > 0) resizeSoon(state, cx)
   } else {
     const message = publish(state, event, cx)
     if (message === undefined || event.type !== 'SUBSCRIBED') return
     // It would wait for this event for ever.
     destroy(state, { reason: 'REASON_CONTAINER_LAUNCH_FAILED', message }, cx)
   }
+}
+
+/** Once for a burst of tasks, because each change adds up the resources of all. */
+function resizeSoon(state: CustomState, cx: Context): void {
+  if (state.isResizing) return
+  state.isResizing = true
+  cx.after('resize', 0, () => {
+    state.isResizing = false
+    resize(state.container, containerConfigOf(state), cx)
+  })
 }
 
 function begin(state: CustomState, cx: Context): void {
@@ -234,8 +244,7 @@ function take(state: CustomState, call: api.Call, cx: Context): Failure | undefi
   if (call.type === 'UPDATE') {
     const { status } = call.update
     cx.send(state.args.owner, ReportStatus, { ...ids, status })
-    if (isTerminal(status.state) && state.tasks.delete(status.task_id.value))
-      resize(state.container, containerConfigOf(state), cx)
+    if (isTerminal(status.state) && state.tasks.delete(status.task_id.value)) resizeSoon(state, cx)
   } else cx.send(state.args.owner, ReportData, { ...ids, data: call.message.data })
   return undefined
 }

@@ -86,8 +86,10 @@ export function meterStatus(
   const task = executor.tasks.get(status.task_id.value)
   if (task === undefined || !isTerminal(status.state)) return
   finish(state, keyOf(executor, task), isCustom(executor) ? undefined : status.usage, cx)
-  // The executor may exit with its last task.
-  if (isCustom(executor)) readWithin(state, 0, cx)
+  // The executor may exit with its last task. A reading visits every process, so most ends share one.
+  if (!isCustom(executor) || cx.monotonic() < state.meter.promptFromMs) return
+  state.meter.promptFromMs = cx.monotonic() + AFTER_END_MS
+  readWithin(state, 0, cx)
 }
 
 export function meterExecutorEnd(state: AgentState, executor: Executor, cx: Context): void {

@@ -37,6 +37,8 @@ export interface Meter {
   leaderMs: number | undefined
   /** The next reading, on the monotonic clock. */
   dueMs: number
+  /** Monotonic time from which the end of a task may cause a reading at once. */
+  promptFromMs: number
   isReading: boolean
   /** Requests that wait for the next reading. */
   readonly collectors: Array<(batches: UsageBatch[]) => void>
@@ -61,6 +63,7 @@ export function newMeter(): Meter {
     hostMs: 0,
     leaderMs: undefined,
     dueMs: Number.POSITIVE_INFINITY,
+    promptFromMs: Number.NEGATIVE_INFINITY,
     isReading: false,
     collectors: [],
   }

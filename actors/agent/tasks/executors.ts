@@ -175,7 +175,7 @@ function onSubscribed(
 
 /** Whether it has unfinished tasks. */
 export function hasWork({ tasks }: Executor): boolean {
-  return [...tasks.values()].some(isLive)
+  return tasks.values().some(isLive)
 }
 
 /** Sends all queued tasks to a subscribed executor, in order, with groups as a whole. */
