@@ -48,6 +48,8 @@ export function serveTasks<Input = unknown>(
   const session = new Worker(installedFile('src/framework/executor/session-main'), {
     workerData: { idleSeconds },
   })
+  // A child process that runs this program again must not take the same tasks.
+  delete process.env.MESETA_EXECUTOR_CALL
   const report = (news: Report) => session.postMessage(news)
   const send: SendMessage = (data) => report({ type: 'message', data: bytesOf(data) })
   const running = new Map<number, AbortController>()

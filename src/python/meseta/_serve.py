@@ -96,7 +96,8 @@ class _Server:
     ) -> None:
         self._run, self._setup, self._on_message = run, setup, on_message
         env = os.environ
-        self._call_subject = env["MESETA_EXECUTOR_CALL"]
+        # multiprocessing runs this program again in a child, which must not take the same tasks.
+        self._call_subject = env.pop("MESETA_EXECUTOR_CALL")
         self._event_subject = env["MESETA_EXECUTOR_EVENT"]
         self._connection = Connection(Login(None, None), "executor", self._on_open)
         self._link = AgentLink(env["MESOS_FRAMEWORK_ID"], env["MESOS_EXECUTOR_ID"], self._publish)
