@@ -162,6 +162,11 @@ withPython('its own tests pass', slow, async () => {
   await tests.ends(0, /^Ran \d\d+ tests .*\n\nOK\n$/m)
 })
 
+withPython("the manual's framework sends its executor, and reads the results", slow, async () => {
+  const scores = new Program('shop', 'examples/model-framework.py')
+  await scores.ends(0, /^bad food and awful wine \{'score': -3\}$/m)
+})
+
 withPython("the README's framework runs twice under a login of another name", slow, async () => {
   for (const _ of ['first', 'second']) {
     const hello = new Program('shop', 'examples/hello-framework.py')
