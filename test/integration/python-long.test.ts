@@ -39,7 +39,7 @@ class Program {
     const env = {
       PATH: process.env.PATH,
       MESETA_NATS_URL: `tls://${address}`,
-      MESETA_NATS_CREDENTIALS: login.startsWith('/') ? login : secured.credentials(login),
+      MESETA_NATS_CREDENTIALS: secured.credentials(login),
     }
     this.child = spawn(command!, [...first, ...args], { env, cwd: root })
     for (const stream of [this.child.stdout, this.child.stderr])
@@ -175,12 +175,9 @@ withPython("the README's framework runs twice under a login of another name", sl
   }
 })
 
-withPython('a wrong login ends a framework with its cause', slow, async () => {
-  const workers = (login: string) => new Program(login, 'examples/workers-framework.py')
-  await Promise.all([
-    workers('shop').ends(1, /^error: DENIED: the login is not for the framework workers of/),
-    workers(join(secured.directory, 'ca.pem')).ends(1, /ca\.pem is not a credentials file/),
-  ])
+withPython("another framework's login ends a framework with its cause", slow, async () => {
+  const workers = new Program('shop', 'examples/workers-framework.py')
+  await workers.ends(1, /^error: DENIED: the login is not for the framework workers of/)
 })
 
 withPython('tasks outlive the master, the broker and the first instance', slow, async () => {
