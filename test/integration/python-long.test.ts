@@ -154,6 +154,8 @@ withPython(
     const [fromGit, fromFolder] = [target!, installed].map((at) => readdirSync(join(at, 'meseta')))
     assert.ok(fromGit?.includes('py.typed'))
     assert.equal(fromGit, fromFolder)
+    const licence = join(installed, `meseta-${version}.dist-info`, 'licenses', 'LICENSE')
+    assert.is(readFileSync(licence, 'utf8'), read('LICENSE'))
   },
 )
 
