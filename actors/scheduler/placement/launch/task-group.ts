@@ -33,7 +33,7 @@ export function launchOf(
   peers: Readonly<Record<string, string>>,
   finish: (task: TaskInfo) => TaskInfo,
 ): OfferOperation {
-  const { template, placed, group, taskId, policy } = main
+  const { template, placed, group, taskId } = main
   const parts = partsOf(template)
   if (parts.length === 0)
     return { type: 'LAUNCH', launch: { task_infos: [finish(withMounts(main, peers))] } }
@@ -46,13 +46,7 @@ export function launchOf(
     executor_id: { value: taskId },
     name: group.name,
     resources: takeFrom(rest, EXECUTOR_AMOUNTS),
-    ...(network && {
-      container: {
-        type: 'MESOS' as const,
-        network_infos: [network],
-        ...(policy && { network_policy: policy }),
-      },
-    }),
+    ...(network && { container: { type: 'MESOS' as const, network_infos: [network] } }),
   }
   const tasks = parts.map(({ name, kind, task }): TaskInfo => {
     const info = withMounts({ ...main, task, part: name }, peers)
