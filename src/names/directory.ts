@@ -54,6 +54,8 @@ export interface ResolverStatus {
 
 /** What the agents of the host report about the network policy. */
 export interface PolicyStatus {
+  /** Of the table from which the rules were made. */
+  readonly revision?: string
   /** Why the rules are incomplete. */
   readonly problem?: string | undefined
   /** The newest first. */

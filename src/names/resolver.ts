@@ -112,7 +112,7 @@ export class Resolver {
     const addresses = listedAddress
       ? [...new Set([listedAddress, ...outerAddresses(this.#bridges)])]
       : []
-    const policy = { problem, refusals, addresses }
+    const policy = { revision: table.revision, problem, refusals, addresses }
     if (problem !== undefined && problem !== this.#status.policy?.problem) this.#log(problem)
     if (JSON.stringify(policy) !== JSON.stringify(this.#status.policy)) this.#report({ policy })
   }

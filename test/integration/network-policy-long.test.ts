@@ -292,6 +292,37 @@ onHosts('a container gains nothing by another address', slow, async () => {
   await inShop(`ip address delete ${taken}/32 dev eth0`)
 })
 
+onHosts('a broadcast reaches only the containers that are open to its sender', slow, async () => {
+  const script = `
+import socket
+own = socket.socket(type=socket.SOCK_DGRAM)
+own.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
+own.settimeout(1)
+own.sendto(b'?', ('10.87.255.255', 7))
+while True: print(own.recvfrom(9)[1][0], flush=True)`
+  await h1.write('/srv/broadcast.py', script)
+  const reaches = async (sender: string, ...names: string[]) => {
+    const answering = await inTask(sender, 'python3 /srv/broadcast.py 2>/dev/null; true')
+    const expected = names.map((name) => taskOf(name).address)
+    assert.equal(answering.trim().split('\n').sort(), expected.sort())
+  }
+  await reaches('shop/bridged', 'bridged', 'shop/blog/app', 'wiki/app')
+  await reaches('vault/app', 'bridged', 'lab/bridged')
+})
+
+onHosts('an init task and a sidecar have the rules of their instance', slow, async () => {
+  const target = "'tcp plain.lab.meseta.internal 7'"
+  const init = { first: { command: `python3 /srv/client.py ${target} | grep refused`, mem: 64 } }
+  const sidecar = { beside: { command: 'exec sleep 1000' } }
+  await apply({
+    'shop/group': ['h1', { ...bridged, init, sidecar }],
+    'shop/plain-group': ['h1', { ...inHostNetwork, init, sidecar }],
+  })
+  const ways = ['group', 'plain-group'].map((name) => `tcp ${name}.shop.meseta.internal 7`)
+  await becomes('shop', 'open', ...ways)
+  await expect('lab', 'refused', ...ways)
+})
+
 onHosts('service info names the teams and projects that were refused', slow, async () => {
   const refused = async (name: string) => {
     const { access } = JSON.parse(await h1.run(`meseta service info ${name} -o json`))

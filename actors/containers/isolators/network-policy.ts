@@ -50,7 +50,7 @@ export const networkPolicy: Isolator<PolicyConfig> = {
     return ok(isConcerned ? { directory: names.directory, role } : undefined)
   },
   async prepare({ directory, role }, context, before) {
-    const { run, ports, containerConfig, user } = context
+    const { run, ports, containerConfig } = context
     const { disk, host } = ports
     const policy = containerConfig.container?.network_policy
     const team = teamOf(containerConfig) || undefined
@@ -65,7 +65,8 @@ export const networkPolicy: Isolator<PolicyConfig> = {
     await disk.removeTree(files.user)
     await disk.symlink(run.control + recordSuffixes.pid, files.user)
     // The table of names already says as much.
-    if (!isReceiver && user.isOfTeam && role === team) return {}
+    const own = containerConfig.confinement?.team
+    if (!isReceiver && uid === own?.user.uid && role === own?.name) return {}
 
     const task: LocalTask = { bootId: await host.bootId(), role, team, policy, uid, attachments }
     await disk.makeDirectory(namesFiles(directory).tasks)

@@ -11,6 +11,8 @@ export const bridgeFilterAdvice =
 /** Leaves the other bridges of the host as they are. */
 export async function filterBridges(bridges: Iterable<string>): Promise<void> {
   for (const bridge of bridges) {
+    // One that is gone carries no traffic.
+    if (!(await run('ip', ['link', 'show', 'dev', bridge]).catch(() => ''))) continue
     if (!existsSync(bridgeSettings)) await loadModule()
     const options = ['nf_call_iptables', '1', 'nf_call_ip6tables', '1']
     await run('ip', ['link', 'set', 'dev', bridge, 'type', 'bridge', ...options])

@@ -1,17 +1,20 @@
 /**
  * The rules that tie the containers of teams and projects to their addresses. The other rules know a
- * container only by its address, and one with NET_ADMIN or NET_RAW can send from any. Pure.
+ * container only by its address, and one with NET_ADMIN or NET_RAW can send from any. They also keep
+ * its broadcasts from the containers that are closed to it. Pure.
  */
 import { isIPv4 } from 'node:net'
-import { type NftChain, type NftTable, setOf } from './nft-table.ts'
-import type { Container } from './peers.ts'
+import { digestOf, type NftChain, type NftTable, setOf, verdictMapOf } from './nft-table.ts'
+import { type Container, isOpen, type Peers } from './peers.ts'
 
 /** The bit in the mark of a packet whose source is not its container's. Other packets stay unmarked. */
 export const FOREIGN_ADDRESS_MARK = '0x08000000'
 
 /** Undefined if no such container is behind a bridge. */
-export function bridgeRules(containers: readonly Container[]): NftTable | undefined {
-  const bound = containers.filter(({ sender, bridge, device }) => sender && bridge && device)
+export function bridgeRules({ containers, receivers }: Peers): NftTable | undefined {
+  const bound = containers.flatMap(({ sender, ...link }) =>
+    sender && link.bridge && link.device ? { ...link, sender } : [],
+  )
   if (bound.length === 0) return undefined
   const devices = (all: readonly Container[]) => all.map(({ device }) => `"${device}"`)
   const pairs = (isV4: boolean) =>
@@ -19,7 +22,7 @@ export function bridgeRules(containers: readonly Container[]): NftTable | undefi
       addresses.filter((each) => isIPv4(each) === isV4).map((each) => `"${device}" . ${each}`),
     )
   const taken = containers.flatMap(({ addresses, gateways }) => [...addresses, ...gateways])
-  const internal = bound.filter(({ sender }) => sender?.project?.internal)
+  const internal = bound.filter(({ sender }) => sender.project?.internal)
   const sets = new Map([
     ['links', setOf('ifname', devices(bound))],
     ['internal', setOf('ifname', devices(internal))],
@@ -43,6 +46,30 @@ export function bridgeRules(containers: readonly Container[]): NftTable | undefi
       'iifname @internal ether type ip drop',
       `meta mark set meta mark | ${FOREIGN_ADDRESS_MARK}`,
     ],
+  })
+  const closed = bound.flatMap(({ device, addresses: [address = ''] }) => {
+    const receiver = receivers.get(address)
+    return receiver?.peer === undefined ? [] : { link: `"${device}"`, receiver }
+  })
+  const linksOf = (all: typeof closed) =>
+    setOf(
+      'ifname',
+      all.map(({ link }) => link),
+    )
+  const verdicts = new Map<string, string>()
+  for (const { device, sender } of bound) {
+    const name = `from_${digestOf(sender)}`
+    verdicts.set(`"${device}"`, `goto ${name}`)
+    if (chains.has(name)) continue
+    sets.set(`${name}_open`, linksOf(closed.filter(({ receiver }) => isOpen(receiver, sender))))
+    chains.set(name, { rules: [`oifname != @${name}_open drop`] })
+  }
+  sets.set('closed', linksOf(closed))
+  sets.set('senders', verdictMapOf('type ifname', verdicts))
+  // The rules of IP see such a datagram without knowing which containers get it.
+  chains.set('forward', {
+    hook: 'type filter hook forward priority -200;',
+    rules: ['ip protocol udp oifname @closed oifname . ip daddr != @own iifname vmap @senders'],
   })
   return { sets, chains }
 }

@@ -83,19 +83,18 @@ export class Enforcer {
   }
 
   async #load({ peers, rules }: Applied): Promise<void> {
-    const containers = rules === undefined ? [] : peers.containers
     const outcomes = await Promise.allSettled([
       this.#rules.load(rules?.table),
-      this.#bridgeRules.load(bridgeRules(containers)),
-      this.#filter(containers),
+      this.#bridgeRules.load(rules && bridgeRules(peers)),
+      this.#filter(rules === undefined ? [] : peers.containers),
     ])
     const failure = outcomes.find((outcome) => outcome.status === 'rejected')
     this.problem = (failure?.reason as Error | undefined)?.message
   }
 
   async #filter(containers: Peers['containers']): Promise<void> {
-    const links = containers.flatMap(({ bridge, addresses }) =>
-      bridge === undefined ? [] : { bridge, key: `${bridge} ${addresses}` },
+    const links = containers.flatMap(({ bridge, addresses, sender }) =>
+      bridge === undefined || sender === undefined ? [] : { bridge, key: `${bridge} ${addresses}` },
     )
     const added = links.filter(({ key }) => !this.#filtered.has(key))
     await filterBridges(new Set(added.map(({ bridge }) => bridge)))

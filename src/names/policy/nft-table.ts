@@ -1,4 +1,5 @@
 /** A table of nftables as a value, and the commands that turn one into another. Pure. */
+import { hash } from 'node:crypto'
 
 export interface NftSet {
   /** What precedes the elements, as in `type ipv4_addr;`. */
@@ -24,6 +25,16 @@ export const emptyTable: NftTable = { sets: new Map(), chains: new Map() }
 export function setOf(type: string, keys: Iterable<string>): NftSet {
   const elements = new Map(Array.from(keys, (key) => [key, '']))
   return { declaration: `type ${type};`, elements }
+}
+
+/** @param key as in `type ipv4_addr` */
+export function verdictMapOf(key: string, verdicts: Iterable<readonly [string, string]>): NftSet {
+  return { declaration: `${key} : verdict;`, elements: new Map(verdicts) }
+}
+
+/** A name for a chain or set that stays the same for as long as the value does. */
+export function digestOf(value: object): string {
+  return hash('sha256', JSON.stringify(value)).slice(0, 16)
 }
 
 /**

@@ -7,7 +7,7 @@ import { domainOf } from '../../../protocol/domains.ts'
 import type { NameEndpoint, NameEntry, NameTable } from '../../../protocol/names.ts'
 import type { NetworkPolicy, PolicyPort } from '../../../protocol/v1/network-policy.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
-import type { Peer } from '../../resources/network-policy.ts'
+import { mayConnect, type Peer } from '../../resources/network-policy.ts'
 import type { Resident } from '../residents.ts'
 import type { Attachment, LocalTask } from './local-task.ts'
 
@@ -56,6 +56,10 @@ export interface Host {
   readonly residents: readonly Resident[]
   readonly relays: readonly RelayedPort[]
   readonly isLocal: (address: string) => boolean
+}
+
+export function isOpen({ peer, isPublished }: Receiver, sender: Peer): boolean {
+  return peer === undefined || mayConnect(sender, peer, isPublished)
 }
 
 /** As in the sets of nftables. */

@@ -8,12 +8,18 @@
  * class of senders has a small set of exceptions. So a new port changes few elements, however many
  * teams there are.
  */
-import { createHash } from 'node:crypto'
 import { isIPv4 } from 'node:net'
-import { mayConnect, type Peer } from '../../resources/network-policy.ts'
+import type { Peer } from '../../resources/network-policy.ts'
 import { FOREIGN_ADDRESS_MARK } from './bridge-rules.ts'
-import { type NftChain, type NftSet, type NftTable, setOf } from './nft-table.ts'
-import { HERE, type Peers, type Place, type Receiver } from './peers.ts'
+import {
+  digestOf,
+  type NftChain,
+  type NftSet,
+  type NftTable,
+  setOf,
+  verdictMapOf,
+} from './nft-table.ts'
+import { HERE, isOpen, type Peers, type Place, type Receiver } from './peers.ts'
 
 /** The kernel remembers a refusal this long, which is several times the pause between two readings. */
 export const REFUSAL_SECONDS = 15
@@ -31,7 +37,10 @@ const port = 'meta l4proto . th dport'
 const kinds = {
   port: ['ipv4_addr . inet_proto . inet_service', (set: string) => `ip daddr . ${port} @${set}`],
   port6: ['ipv6_addr . inet_proto . inet_service', (set: string) => `ip6 daddr . ${port} @${set}`],
-  here: ['inet_proto . inet_service', (set: string) => `${port} @${set} fib daddr type local`],
+  here: [
+    'inet_proto . inet_service',
+    (set: string) => `${port} @${set} fib daddr type { local, broadcast, multicast }`,
+  ],
   container: ['ipv4_addr', (set: string) => `ip daddr @${set}`],
   container6: ['ipv6_addr', (set: string) => `ip6 daddr @${set}`],
 } as const
@@ -58,14 +67,10 @@ export function policyRules(peers: Peers, range: string | undefined): PolicyRule
   )
   if (!rules.refusesAny) return undefined
   const { sets, chains, classes } = rules
-  const map = (type: string, elements: ReadonlyArray<readonly [string, string]>): NftSet => ({
-    declaration: `${type} : verdict;`,
-    elements: new Map(elements),
-  })
   const inFamily = (isV4: boolean) => byAddress.filter(([address]) => isIPv4(address) === isV4)
-  sets.set('users', map('typeof meta skuid', byUser))
-  sets.set('containers', map('type ipv4_addr', inFamily(true)))
-  sets.set('containers6', map('type ipv6_addr', inFamily(false)))
+  sets.set('users', verdictMapOf('typeof meta skuid', byUser))
+  sets.set('containers', verdictMapOf('type ipv4_addr', inFamily(true)))
+  sets.set('containers6', verdictMapOf('type ipv6_addr', inFamily(false)))
   const bridges = peers.containers.flatMap(({ bridge }) => (bridge ? `"${bridge}"` : []))
   sets.set('bridges', setOf('ifname', bridges))
   chains.set('from_container', {
@@ -126,8 +131,6 @@ class Rules {
   readonly #groups: ReadonlyArray<readonly Entry[]>
   /** The matches for each shared set. */
   readonly #shared = new Map<string, readonly string[]>()
-  /** By their senders. */
-  readonly #verdicts = new Map<string, string>()
 
   constructor({ receivers }: Peers, range: string | undefined) {
     this.#receivers = receivers
@@ -139,10 +142,11 @@ class Rules {
 
   /** The verdict for a user or an address with these senders. It may reach what any of them may. */
   of(senders: readonly Peer[]): string {
-    const key = JSON.stringify(senders)
-    const verdict = this.#verdicts.get(key) ?? `goto ${this.#addClass(key, senders)}`
-    this.#verdicts.set(key, verdict)
-    return verdict
+    const digest = digestOf(senders)
+    const name = `from_${digest}`
+    if (!this.chains.has(name))
+      this.#addClass(name, Number.parseInt(digest.slice(0, 8), 16), senders)
+    return `goto ${name}`
   }
 
   closedTo(audience: Audience): readonly string[] {
@@ -151,10 +155,7 @@ class Rules {
     )
   }
 
-  #addClass(key: string, senders: readonly Peer[]): string {
-    const digest = createHash('sha256').update(key).digest()
-    const name = `from_${digest.toString('hex', 0, 8)}`
-    const number = digest.readUInt32BE()
+  #addClass(name: string, number: number, senders: readonly Peer[]): void {
     const names = senders.map(({ role, team, project }) => (project ? role : (team ?? role)))
     this.classes.set(number, [...new Set(names)])
     const audiences: Audience[] = [
@@ -183,12 +184,13 @@ class Rules {
       ...(isInternal ? [`goto ${this.#addInternal()}`] : []),
     ]
     this.chains.set(name, { rules })
-    return name
   }
 
   /** The outside is all but the names of services, their declared ports, and this host's containers. */
   #addInternal(): string {
     const inside = [
+      // These stay behind the bridge.
+      'fib daddr type { broadcast, multicast }',
       ...(this.#range === undefined ? [] : [`ct original ip daddr ${this.#range}`]),
       ...this.#share('inside', () => [...this.#receivers]),
     ]
@@ -218,10 +220,6 @@ class Rules {
       return match(`${name}_${kind}`)
     })
   }
-}
-
-function isOpen({ peer, isPublished }: Receiver, sender: Peer): boolean {
-  return peer === undefined || mayConnect(sender, peer, isPublished)
 }
 
 function kindOf({ address, port }: Place): Kind {

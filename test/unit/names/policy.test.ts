@@ -144,7 +144,7 @@ test.skipIf(!hasNft && 'it needs root and nft')(
       peers(service('lab/db', { address: HERE }), [contained('shop/blog', '10.87.0.3')]),
     ].map((each) => ({
       inet: policyRules(each, undefined).table,
-      bridge: bridgeRules(each.containers),
+      bridge: bridgeRules(each),
     }))
     const listed = (...steps: typeof states) => {
       const loads = steps.flatMap((state, at) =>
