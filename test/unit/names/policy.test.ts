@@ -153,7 +153,9 @@ test.skipIf(!hasNft && 'it needs root and nft')(
           return `nft -f - <<'END'\nadd table ${family} t\n${changes}END\n`
         }),
       )
-      const script = `set -e\n${loads.join('')}nft list ruleset`
+      // Administrators save the listing, and their hosts load it at the next boot.
+      const reload = '{ echo flush ruleset; nft list ruleset; } | nft -f -'
+      const script = `set -e\n${loads.join('')}${reload}\nnft list ruleset`
       const { status, stdout, stderr } = spawnSync('unshare', ['--net', 'sh', '-c', script])
       assert.is(status, 0, String(stderr))
       return String(stdout)
