@@ -36,6 +36,14 @@ test("with the SDK: the guide's own program runs in a checkout and as a copy", s
   }
 })
 
+test('with the SDK: an executor in one file answers the inputs of a TaskRun', slow, async () => {
+  assert.equal(await output('model-framework.mts'), [
+    'a great day { score: 2 }',
+    'bad food and awful wine { score: -3 }',
+    'good enough { score: 1 }',
+  ])
+})
+
 test('with the SDK: one task reads what another wrote to a volume', slow, async () => {
   const lines = await output('volume-framework.mts')
   const ends = lines.filter((line) => /FINISHED|FAILED|ERROR|LOST|DROPPED/.test(line))
