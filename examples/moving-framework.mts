@@ -42,7 +42,6 @@ function inverseOffers(all: readonly InverseOffer[], driver: Driver): void {
 /** Another role waits. Only the named tasks must go, not all on their agent. */
 function preemption({ role, taskIds }: Preemption, driver: Driver): void {
   console.log(`giving ${taskIds.join(', ')} back to the role ${role}`)
-  isMoving = true
   for (const taskId of taskIds) driver.kill(taskId)
 }
 
