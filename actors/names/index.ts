@@ -4,6 +4,7 @@
  * has refused. Supervised by the agent's node.
  */
 import type { NameTable } from '../../protocol/names.ts'
+import { RESOLVER_FORMAT } from '../../src/names/index.ts'
 import {
   type ChildSpec,
   type Context,
@@ -149,7 +150,8 @@ export async function namesChildren(
 ): Promise<ChildSpec[]> {
   const range = chosenRange(options)
   if (names === undefined || !range.ok) return admissionChildren(firewall)
-  const job = { directory: names.directory, range: range.value, address, version }
+  const { directory } = names
+  const job = { directory, range: range.value, address, version, format: RESOLVER_FORMAT }
   const host = new NamesHost(job, node, ports)
   // The actor starts only when the broker answers. It reports any problem then.
   await host.maintain().catch(() => {})

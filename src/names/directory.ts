@@ -34,7 +34,12 @@ export interface ResolverJob {
   readonly address: string
   /** The release of the agent. */
   readonly version: string
+  /** See `RESOLVER_FORMAT`. COMPAT(0.9.0): its agents give none. */
+  readonly format?: number
 }
+
+/** Raise it when agents need more of the resolver. They then replace one of their own release, too. */
+export const RESOLVER_FORMAT = 2
 
 export interface ResolverStatus {
   readonly pid: number
