@@ -250,7 +250,9 @@ function renewedCredentials(
   credsAuthenticator: (credentials: Uint8Array) => Authenticator,
 ): Authenticator {
   const read = () => {
-    const credentials = credsAuthenticator(readFileSync(path))
+    // Editors and stores of secrets change the ends of lines, on which the library depends.
+    const text = `${readFileSync(path, 'utf8').replaceAll('\r\n', '\n')}\n`
+    const credentials = credsAuthenticator(Buffer.from(text))
     // Checks whether it contains any.
     credentials()
     return credentials

@@ -98,6 +98,12 @@ topic.scenario(
   },
 )
 
+topic.scenario("the credentials file has Windows' line endings", 'it is accepted', async (sdk) => {
+  const { servers, login } = await secureCluster()
+  const text = readFileSync(login.credentialsFile!, 'utf8')
+  await subscribes(sdk, { servers, credentials: fileWith(text.trim().replaceAll('\n', '\r\n')) })
+})
+
 topic.scenario(
   'the credentials file is replaced',
   'the next login uses the new one. While the file is unusable, it uses the former one',
