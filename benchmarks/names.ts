@@ -143,9 +143,9 @@ async function measure(host: Host, sender: Sender, ...words: string[]): Promise<
 /** A dormant table sees no packets, and keeps its chains, so the resolver leaves it alone. */
 function switchPolicy(host: Host, isOn: boolean): Promise<string> {
   const flags = isOn ? '' : '{ flags dormant; }'
-  return host.run(`set -e
-    nft list tables | grep _policy | while read -r table; do nft "add $table ${flags}"; done
-    ip link set meseta0 type bridge nf_call_iptables ${Number(isOn)}`)
+  return host.run(
+    `nft list tables | grep _policy | while read -r table; do nft "add $table ${flags}"; done`,
+  )
 }
 
 /** With and without the policy in turn, so that both meet the same load. */
@@ -239,8 +239,6 @@ try {
   const all = await startCluster(hosts)
   const port = await applyServices(all[0])
   const direct = [all[1].address, String(port)] as const
-  // As on a host that has loaded br_netfilter only for Meseta.
-  await all[2].run('sysctl -qw net.bridge.bridge-nf-call-iptables=0')
   const result = {
     ...(await rates(all[2], 'plain', direct)),
     bridged: await rates(all[2], 'bridged', direct),

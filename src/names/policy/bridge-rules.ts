@@ -33,10 +33,12 @@ export function bridgeRules({ containers, receivers }: Peers): NftTable | undefi
   const chains = new Map<string, NftChain>()
   // Before the bridge passes the packet to the rules of IP.
   const hook = 'type filter hook prerouting priority -200;'
-  chains.set('prerouting', { hook, rules: ['iifname @links goto check'] })
-  chains.set('check', {
+  chains.set('prerouting', {
+    hook,
     rules: [
+      // First, so that nearly every packet takes one lookup.
       'ether type ip iifname . ip saddr @own accept',
+      'iifname != @links accept',
       'ether type arp iifname . arp saddr ip @own accept',
       'ether type != { ip, ip6, arp } drop comment "a tag of a VLAN would pass the rules of IP"',
       'icmpv6 type { nd-router-advert, nd-redirect } drop',
