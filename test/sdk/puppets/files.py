@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 import hashlib
+from pathlib import Path
 
 from framework import offer_for
 
@@ -29,6 +30,14 @@ async def group(puppet, *, commands):
     launch = {"executor": executor, "task_group": {"tasks": tasks}}
     operation = {"type": "LAUNCH_GROUP", "launch_group": launch}
     puppet.driver.accept([offer], [operation], refuse_seconds=0)
+
+
+async def execute(puppet, *, id, env):
+    """Launches a task on an executor that prints its input."""
+    program = Path(__file__).with_name("printing-executor.py")
+    need = dataclasses.replace(NEED, executor=meseta.Executor(program, env=env, mem=128))
+    offer = await offer_for(puppet, need)
+    puppet.driver.launch(offer, offer.task(need, task_id=id, input=id), refuse_seconds=0)
 
 
 def read(puppet, *, seconds=30, **args):

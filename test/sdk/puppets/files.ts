@@ -1,6 +1,6 @@
 /** The files of tasks. `files.py` is its twin. */
 import { createHash } from 'node:crypto'
-import { type Command, Room, type TaskOptions } from '../../../src/framework/index.ts'
+import { type Command, Executor, Room, type TaskOptions } from '../../../src/framework/index.ts'
 import type { Fields } from '../program.ts'
 import { offerFor } from './framework.ts'
 import type { Puppet } from './puppet.ts'
@@ -34,6 +34,15 @@ export async function group(puppet: Puppet, { commands }: Fields): Promise<void>
   )
   const launch_group = { executor, task_group: { tasks } }
   driver.accept([offer], [{ type: 'LAUNCH_GROUP', launch_group }], { refuse_seconds: 0 })
+}
+
+/** Launches a task on an executor that prints its input. */
+export async function execute(puppet: Puppet, { id, env }: Fields): Promise<void> {
+  const program = new URL('printing-executor.mjs', import.meta.url)
+  const own = { ...need, executor: new Executor({ program, env, mem: 128 }) }
+  const offer = await offerFor(puppet, own)
+  const task = new Room(offer).task(own, { taskId: id, input: id })
+  puppet.connected.driver.launch([offer], [task], { refuse_seconds: 0 })
 }
 
 export function read({ connected }: Puppet, { task, path, seconds = 30, ...range }: Fields) {

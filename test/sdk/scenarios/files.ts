@@ -1,9 +1,10 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { globSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, globSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { TestCluster } from '../../support/cluster.ts'
+import { python } from '../../support/python.ts'
 import { assert } from '../../support/suite.ts'
 import type { Fields, Program } from '../program.ts'
 import { plainCluster, secureCluster, Topic } from '../scenario.ts'
@@ -114,6 +115,23 @@ topic.scenario(
     await program.do('files.collect')
     await program.do('files.run', { id: 'one', command: 'echo 42' })
     await program.next('output', { text: '42\n' })
+  },
+)
+
+topic.scenario(
+  'tasks run in an executor',
+  "they share the executor's sandbox, and so its output",
+  async (sdk) => {
+    const cluster = await secureCluster()
+    // The executor runs as nobody.
+    chmodSync(cluster.directory, 0o755)
+    const program = await sdk.framework(cluster)
+    const env = { PATH: `${dirname(python)}:/usr/bin:/bin`, PYTHONDONTWRITEBYTECODE: '1' }
+    for (const id of ['one', 'two']) {
+      await program.do('files.execute', { id, env })
+      await program.status(id, 'TASK_FINISHED')
+    }
+    assert.is(await read(program, 'one'), 'one\ntwo\n')
   },
 )
 
