@@ -18,6 +18,8 @@ export interface LinkPorts {
   send(call: Uint8Array, wantsAnswer: boolean): void
   /** Monotonic, ms. */
   now(): number
+  /** Since the Unix epoch, ms. */
+  time(): number
 }
 
 const SUBSCRIBE_AGAIN_MS = 1000
@@ -34,7 +36,7 @@ export class AgentLink {
   /** When to repeat the subscription or the statuses. */
   #repeatMs = 0
   #heardMs: number
-  #askedMs = 0
+  #askedMs = Number.NEGATIVE_INFINITY
 
   constructor(ports: LinkPorts) {
     this.#ports = ports
@@ -87,7 +89,7 @@ export class AgentLink {
 
   update(task_id: TaskInfo['task_id'], outcome: Outcome): void {
     const uuid = randomBytes(16)
-    const timestamp = Date.now() / 1000
+    const timestamp = this.#ports.time() / 1000
     const status = { task_id, ...outcome, uuid, timestamp, source: 'SOURCE_EXECUTOR' } as const
     if (this.#isSubscribed && this.isSettled) this.#repeatMs = this.#ports.now() + UPDATE_AGAIN_MS
     this.#updates.set(hex(uuid), status)

@@ -1,12 +1,12 @@
 /** An executor as its scheduler names it: what it holds of an agent, and how it starts there. */
 import { createHash } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { basename, extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { inspect } from 'node:util'
 import type { ExecutorInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
+import { readFileNow } from '../../adapters/system/own-process.ts'
 import { defined } from '../../base/defined.ts'
 import { type Command, type CommandOptions, commandOf } from '../task-info.ts'
 
@@ -27,6 +27,7 @@ export interface ExecutorOptions extends CommandOptions {
 
 /** The program travels in a variable, and Linux allows 128 KiB for one. */
 const PROGRAM_BYTES_MAX = 100_000
+const KEEP_LINKS = '--preserve-symlinks --preserve-symlinks-main'
 /** The most that the copies of an executor may add to one launch. */
 const COPIES_BYTES_MAX = 256 * 1024
 
@@ -90,7 +91,7 @@ export class Executor {
 }
 
 function readProgram(path: string): string {
-  const bytes = readFileSync(path)
+  const bytes = readFileNow(path)
   if (bytes.length <= PROGRAM_BYTES_MAX && !bytes.includes(0)) return bytes.toString()
   throw new TypeError(
     `the program ${path} must be a text of at most ${PROGRAM_BYTES_MAX} bytes. Fetch others with uris`,
@@ -100,9 +101,12 @@ function readProgram(path: string): string {
 /** A script that writes the program into the sandbox, and starts it. */
 function startOf(file: string, command: Command | undefined, container?: ContainerInfo): string {
   const hasImage = container?.type === 'DOCKER' || container?.mesos?.image !== undefined
-  const path = quoted(`./${file}`)
+  const path = `$here/${quoted(file)}`
   const lines = [
-    `cd "$MESOS_SANDBOX" && printf %s "$MESETA_EXECUTOR_PROGRAM" > ${path} || exit`,
+    // An image may start elsewhere. Without one, the folders above may be closed to the user.
+    'here=. links=',
+    `cd "$MESOS_SANDBOX" 2>/dev/null || here=/proc/self/cwd links='${KEEP_LINKS}'`,
+    `printf %s "$MESETA_EXECUTOR_PROGRAM" > ${path} || exit`,
     'unset MESETA_EXECUTOR_PROGRAM',
   ]
   let usual: string | undefined
@@ -112,7 +116,7 @@ function startOf(file: string, command: Command | undefined, container?: Contain
     if (!hasImage)
       lines.push(`export PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}$MESETA_EXECUTOR_PYTHONPATH"`)
   } else if (/\.[cm]?[jt]s$/.test(file)) {
-    usual = hasImage ? `exec node ${path}` : `exec "$MESETA_EXECUTOR_NODE" ${path}`
+    usual = hasImage ? `exec node ${path}` : `exec "$MESETA_EXECUTOR_NODE" $links ${path}`
     const link = 'ln -s "$MESETA_EXECUTOR_PACKAGE" node_modules/meseta'
     if (!hasImage) lines.push('mkdir -p node_modules', `[ -e node_modules/meseta ] || ${link}`)
   }

@@ -22,6 +22,13 @@ export function takeClaim(claim: Claim): boolean {
   return Atomics.exchange(claim, 0, 1) === 0
 }
 
+/** What the session starts with. */
+export interface Start {
+  /** The subject of its calls. */
+  readonly calls: string
+  readonly idleSeconds: number
+}
+
 /** From the session to the main thread. */
 export type Order =
   | { readonly type: 'subscribed' }

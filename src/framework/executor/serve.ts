@@ -1,9 +1,9 @@
 /** What the author of an executor calls. It runs the author's functions on the main thread. */
 import { inspect } from 'node:util'
-import { Worker } from 'node:worker_threads'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
+import { startThread, takeVariable } from '../../adapters/system/own-process.ts'
 import { installedFile } from '../../installed.ts'
-import { type Order, type Outcome, type Report, takeClaim } from './orders.ts'
+import { type Order, type Outcome, type Report, type Start, takeClaim } from './orders.ts'
 import { decodeValue, encodeValue } from './values.ts'
 
 /** Sends bytes, or a text in UTF-8, to the scheduler, at most once. */
@@ -43,13 +43,12 @@ export function serveTasks<Input = unknown>(
   if (typeof run !== 'function') throw new TypeError(`expected a function, not ${inspect(run)}`)
   if (!(idleSeconds >= 0))
     throw new TypeError(`idleSeconds must be a number from 0 up, not ${inspect(idleSeconds)}`)
-  if (!process.env.MESETA_EXECUTOR_CALL)
-    throw new Error('only an agent can start an executor: name it in a task of your framework')
-  const session = new Worker(installedFile('src/framework/executor/session-main'), {
-    workerData: { idleSeconds },
-  })
   // A child process that runs this program again must not take the same tasks.
-  delete process.env.MESETA_EXECUTOR_CALL
+  const calls = takeVariable('MESETA_EXECUTOR_CALL')
+  if (!calls)
+    throw new Error('only an agent can start an executor: name it in a task of your framework')
+  const file = installedFile('src/framework/executor/session-main')
+  const session = startThread<Report, Order>(file, { calls, idleSeconds } satisfies Start)
   const report = (news: Report) => session.postMessage(news)
   const send: SendMessage = (data) => report({ type: 'message', data: bytesOf(data) })
   const running = new Map<number, AbortController>()

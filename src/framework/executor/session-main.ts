@@ -1,12 +1,11 @@
 /** The thread of an executor's session: its connection to the broker, and its clock. */
-import { writeSync } from 'node:fs'
-import { setTimeout as pause } from 'node:timers/promises'
-import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { decode } from '../../../protocol/codec.ts'
 import type { Event } from '../../../protocol/executor.ts'
+import { parentThread, writeErrorNow } from '../../adapters/system/own-process.ts'
+import { sleep } from '../../base/time.ts'
 import { type Connection, TransportError } from '../../runtime/ports.ts'
 import { clusterOf } from '../connect.ts'
-import type { Order, Report } from './orders.ts'
+import type { Order, Report, Start } from './orders.ts'
 import { Session } from './session.ts'
 
 const TICK_MS = 200
@@ -16,17 +15,20 @@ const FIRST_LOGIN_MS = 45_000
 const EXIT_MS = 3000
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, secs: 1000, mins: 60_000 }
 
-const { env } = process
-const { MESETA_EXECUTOR_CALL: calls = '', MESETA_EXECUTOR_EVENT: events = '' } = env
-const main = parentPort as MessagePort
+const { clock, host, transport } = clusterOf({}).ports
+const env = host.env()
+const events = env.MESETA_EXECUTOR_EVENT ?? ''
+const { parent: main, data: start } = parentThread<Order, Report>()
+const { calls, idleSeconds } = start as Start
 const connection = await connect()
 const session = new Session({
   frameworkId: env.MESOS_FRAMEWORK_ID ?? '',
   executorId: env.MESOS_EXECUTOR_ID ?? '',
-  idleMs: (workerData as { idleSeconds: number }).idleSeconds * 1000,
+  idleMs: idleSeconds * 1000,
   shutdownMs: durationMs(env.MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD) ?? 10_000,
   recoveryMs: durationMs(env.MESOS_RECOVERY_TIMEOUT) ?? 900_000,
-  now: () => performance.now(),
+  now: () => clock.monotonic(),
+  time: () => clock.now(),
   maxPayload: () => connection.maxPayload,
   send,
   order,
@@ -43,19 +45,24 @@ connection.onStatus((status) => {
   else if (status.type === 'lost') warn(status.reason)
   else if (status.type === 'denied') warn(`its login may not ${status.operation} ${status.subject}`)
 })
-main.on('message', (report: Report) => session.onReport(report))
-setInterval(() => session.tick(), TICK_MS)
+main.on('message', (report) => session.onReport(report))
 session.link.subscribe()
+tick()
+
+function tick(): void {
+  session.tick()
+  clock.setTimeout(tick, TICK_MS)
+}
 
 async function connect(): Promise<Connection> {
-  const { transport } = clusterOf({}).ports
+  const giveUpMs = clock.monotonic() + FIRST_LOGIN_MS
   while (true) {
     try {
       return await transport.connect({ name: 'executor' })
     } catch (error) {
-      if (performance.now() > FIRST_LOGIN_MS) throw error
+      if (clock.monotonic() > giveUpMs) throw error
       warn(`${(error as Error).message}; trying again`)
-      await pause(1000)
+      await sleep(clock, 1000)
     }
   }
 }
@@ -76,13 +83,12 @@ function order(given: Order): void {
   }
   void connection.close().then(() => {
     main.postMessage(given)
-    setTimeout(() => process.kill(process.pid, 'SIGKILL'), EXIT_MS)
+    clock.setTimeout(() => process.kill(process.pid, 'SIGKILL'), EXIT_MS)
   })
 }
 
-/** The streams of a worker pass through the main thread. */
 function warn(text: string): void {
-  writeSync(2, `meseta: ${text}\n`)
+  writeErrorNow(`meseta: ${text}\n`)
 }
 
 /** Reads Mesos' format, as far as agents write it. */

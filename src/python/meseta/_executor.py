@@ -17,6 +17,7 @@ from ._task_info import Command, Uri, command_of
 
 # The program travels in a variable, and Linux allows 128 KiB for one.
 PROGRAM_BYTES_MAX = 100_000
+KEEP_LINKS = "--preserve-symlinks --preserve-symlinks-main"
 # The most that the copies of an executor may add to one launch.
 COPIES_BYTES_MAX = 256 * 1024
 
@@ -110,9 +111,12 @@ def _read_program(path: Path) -> str:
 def _start_of(file: str, command: Command | None, container: Document) -> str:
     """A script that writes the program into the sandbox, and starts it."""
     has_image = container.get("type") == "DOCKER" or "image" in container.get("mesos", {})
-    path = shlex.quote(f"./{file}")
+    path = f"$here/{shlex.quote(file)}"
     lines = [
-        f'cd "$MESOS_SANDBOX" && printf %s "$MESETA_EXECUTOR_PROGRAM" > {path} || exit',
+        # An image may start elsewhere. Without one, the folders above may be closed to the user.
+        "here=. links=",
+        f'cd "$MESOS_SANDBOX" 2>/dev/null || here=/proc/self/cwd links="{KEEP_LINKS}"',
+        f'printf %s "$MESETA_EXECUTOR_PROGRAM" > {path} || exit',
         "unset MESETA_EXECUTOR_PROGRAM",
     ]
     usual = None
@@ -127,7 +131,7 @@ def _start_of(file: str, command: Command | None, container: Document) -> str:
                 'export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$MESETA_EXECUTOR_PYTHONPATH"'
             )
     elif re.search(r"\.[cm]?[jt]s$", file):
-        usual = f"exec node {path}" if has_image else f'exec "$MESETA_EXECUTOR_NODE" {path}'
+        usual = f"exec node {path}" if has_image else f'exec "$MESETA_EXECUTOR_NODE" $links {path}'
         if not has_image:
             link = 'ln -s "$MESETA_EXECUTOR_PACKAGE" node_modules/meseta'
             lines += ["mkdir -p node_modules", f"[ -e node_modules/meseta ] || {link}"]

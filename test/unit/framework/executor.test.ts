@@ -83,7 +83,13 @@ test('after a loss it lists its tasks with the last mark, starts none meanwhile,
   let nowMs = 0
   const calls: unknown[] = []
   const send = (call: Uint8Array) => calls.push(unpack(call))
-  const link = new AgentLink({ frameworkId: 'f', executorId: 'e', now: () => nowMs, send })
+  const link = new AgentLink({
+    frameworkId: 'f',
+    executorId: 'e',
+    now: () => nowMs,
+    time: () => 1,
+    send,
+  })
   const taskOf = (value: string) => ({ name: value, task_id: { value }, agent_id: { value: 'a' } })
   const launch = (id: string) => link.receive({ type: 'LAUNCH', launch: { task: taskOf(id) } })
   const subscribed = () => link.receive({ type: 'SUBSCRIBED', subscribed: {} as never })
