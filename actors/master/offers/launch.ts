@@ -161,8 +161,9 @@ function refuseTask(
   reason: TaskStatusReason,
   message: string,
 ): void {
+  const told = end === 'TASK_ERROR' ? end : stateForFramework(framework, end)
   const status = {
-    ...masterStatus(task_id.value, stateForFramework(framework, end), cx),
+    ...masterStatus(task_id.value, told, cx),
     reason,
     message: clipped(message),
     agent_id: { value: agent.id },
