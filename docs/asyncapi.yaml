@@ -48,6 +48,10 @@ channels:
         $ref: "#/components/messages/frameworkCall.UPDATE_FRAMEWORK"
       DISCONNECT:
         $ref: "#/components/messages/frameworkCall.DISCONNECT"
+      READ_TASK_FILE:
+        $ref: "#/components/messages/frameworkCall.READ_TASK_FILE"
+      LIST_TASK_FILES:
+        $ref: "#/components/messages/frameworkCall.LIST_TASK_FILES"
   frameworkEvent:
     address: "{cluster}.framework.{framework_id}.event"
     description: "Events for a framework. The framework is connected while it subscribes to this subject."
@@ -467,12 +471,14 @@ channels:
         $ref: "#/components/messages/workFile.GET_SENT_FILE"
   workNames:
     address: "{cluster}.work.names"
-    description: "Requests of agents for the names of services."
+    description: "Requests of agents for the names of services, and their reports of refused connections."
     parameters:
       cluster: {}
     messages:
       GET_NAMES:
         $ref: "#/components/messages/workNames.GET_NAMES"
+      REPORT_REFUSALS:
+        $ref: "#/components/messages/workNames.REPORT_REFUSALS"
   namesEvent:
     address: "{cluster}.names.event"
     description: "Changes of the names of services, for agents."
@@ -571,6 +577,10 @@ channels:
         $ref: "#/components/messages/frameworkCall.UPDATE_FRAMEWORK.reply"
       frameworkCall.DISCONNECT.reply:
         $ref: "#/components/messages/frameworkCall.DISCONNECT.reply"
+      frameworkCall.READ_TASK_FILE.reply:
+        $ref: "#/components/messages/frameworkCall.READ_TASK_FILE.reply"
+      frameworkCall.LIST_TASK_FILES.reply:
+        $ref: "#/components/messages/frameworkCall.LIST_TASK_FILES.reply"
       executorCall.SUBSCRIBE.reply:
         $ref: "#/components/messages/executorCall.SUBSCRIBE.reply"
       executorCall.UPDATE.reply:
@@ -1093,6 +1103,32 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/frameworkCall.DISCONNECT.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  frameworkCall.READ_TASK_FILE:
+    action: "receive"
+    summary: "Returns up to 1 MB of a file in the sandbox of one of its tasks. Send it as a request."
+    channel:
+      $ref: "#/channels/frameworkCall"
+    messages:
+      - $ref: "#/channels/frameworkCall/messages/READ_TASK_FILE"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/frameworkCall.READ_TASK_FILE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  frameworkCall.LIST_TASK_FILES:
+    action: "receive"
+    summary: "Lists a directory in the sandbox of one of its tasks, by name. Send it as a request."
+    channel:
+      $ref: "#/channels/frameworkCall"
+    messages:
+      - $ref: "#/channels/frameworkCall/messages/LIST_TASK_FILES"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/frameworkCall.LIST_TASK_FILES.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   frameworkEvent.SUBSCRIBED:
     action: "send"
@@ -3149,6 +3185,13 @@ operations:
       messages:
         - $ref: "#/channels/replies/messages/workNames.GET_NAMES.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
+  workNames.REPORT_REFUSALS:
+    action: "receive"
+    summary: "An agent tells which connections its host has refused lately, and which addresses it has. It expects no answer, and repeats this every 30 s."
+    channel:
+      $ref: "#/channels/workNames"
+    messages:
+      - $ref: "#/channels/workNames/messages/REPORT_REFUSALS"
   namesEvent.NAMES_CHANGED:
     action: "send"
     summary: "The difference between two revisions of the names. An empty one is sent every few seconds, to reveal a loss."
@@ -4006,6 +4049,165 @@ components:
       summary: "Answers DISCONNECT."
       payload:
         $ref: "#/components/schemas/Accepted"
+    frameworkCall.READ_TASK_FILE:
+      name: "READ_TASK_FILE"
+      summary: "Returns up to 1 MB of a file in the sandbox of one of its tasks. Send it as a request."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "framework_id"
+          - "read_task_file"
+        properties:
+          type:
+            type: "string"
+            const: "READ_TASK_FILE"
+          framework_id:
+            $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
+          read_task_file:
+            type: "object"
+            required:
+              - "task_id"
+              - "path"
+            properties:
+              task_id:
+                $ref: "#/components/schemas/TaskID"
+              agent_id:
+                $ref: "#/components/schemas/AgentID"
+              executor_id:
+                $ref: "#/components/schemas/ExecutorID"
+              container_id:
+                $ref: "#/components/schemas/ContainerID"
+              path:
+                type: "string"
+                maxLength: 4096
+              offset:
+                type: "integer"
+                minimum: 0
+                maximum: 9007199254740991
+              length:
+                type: "integer"
+                minimum: 0
+                maximum: 9007199254740991
+              wait_ms:
+                type: "integer"
+                minimum: 0
+                maximum: 30000
+    frameworkCall.READ_TASK_FILE.reply:
+      name: "READ_TASK_FILE reply"
+      summary: "Answers READ_TASK_FILE."
+      payload:
+        type: "object"
+        required:
+          - "place"
+          - "size"
+          - "offset"
+          - "data"
+          - "ended"
+        properties:
+          place:
+            type: "object"
+            properties:
+              agent_id:
+                $ref: "#/components/schemas/AgentID"
+              executor_id:
+                $ref: "#/components/schemas/ExecutorID"
+              container_id:
+                $ref: "#/components/schemas/ContainerID"
+          size:
+            type: "integer"
+            minimum: 0
+            maximum: 9007199254740991
+          offset:
+            type: "integer"
+            minimum: 0
+            maximum: 9007199254740991
+          data:
+            type: "string"
+            contentEncoding: "base64"
+          ended:
+            type: "boolean"
+    frameworkCall.LIST_TASK_FILES:
+      name: "LIST_TASK_FILES"
+      summary: "Lists a directory in the sandbox of one of its tasks, by name. Send it as a request."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "framework_id"
+          - "list_task_files"
+        properties:
+          type:
+            type: "string"
+            const: "LIST_TASK_FILES"
+          framework_id:
+            $ref: "#/components/schemas/FrameworkID"
+            description: "The framework, as in the subject."
+          list_task_files:
+            type: "object"
+            required:
+              - "task_id"
+              - "path"
+            properties:
+              task_id:
+                $ref: "#/components/schemas/TaskID"
+              agent_id:
+                $ref: "#/components/schemas/AgentID"
+              executor_id:
+                $ref: "#/components/schemas/ExecutorID"
+              container_id:
+                $ref: "#/components/schemas/ContainerID"
+              path:
+                type: "string"
+                maxLength: 4096
+              after:
+                type: "string"
+                maxLength: 1024
+    frameworkCall.LIST_TASK_FILES.reply:
+      name: "LIST_TASK_FILES reply"
+      summary: "Answers LIST_TASK_FILES."
+      payload:
+        type: "object"
+        required:
+          - "place"
+          - "entries"
+        properties:
+          place:
+            type: "object"
+            properties:
+              agent_id:
+                $ref: "#/components/schemas/AgentID"
+              executor_id:
+                $ref: "#/components/schemas/ExecutorID"
+              container_id:
+                $ref: "#/components/schemas/ContainerID"
+          entries:
+            type: "array"
+            items:
+              type: "object"
+              required:
+                - "name"
+                - "kind"
+                - "size"
+                - "modified"
+              properties:
+                name:
+                  type: "string"
+                kind:
+                  enum:
+                    - "file"
+                    - "directory"
+                    - "symlink"
+                    - "other"
+                size:
+                  type: "integer"
+                  minimum: 0
+                  maximum: 9007199254740991
+                modified:
+                  type: "number"
+          next:
+            type: "string"
     frameworkEvent.SUBSCRIBED:
       name: "SUBSCRIBED"
       summary: "The framework is subscribed."
@@ -4531,6 +4733,9 @@ components:
             $ref: "#/components/schemas/ExecutorID"
           framework_id:
             $ref: "#/components/schemas/FrameworkID"
+          idle:
+            type: "boolean"
+            description: "Meseta only. If true, the agent shuts the executor down, unless it has an unfinished task."
     executorCall.HEARTBEAT.reply:
       name: "HEARTBEAT reply"
       summary: "Answers HEARTBEAT."
@@ -8610,6 +8815,8 @@ components:
                 type: "array"
                 items:
                   type: "string"
+              has_networks:
+                type: "boolean"
           next_page_token:
             type: "string"
           repeatable:
@@ -8689,6 +8896,8 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Completion"
+              access:
+                $ref: "#/components/schemas/Work.ServiceAccess"
               created:
                 type: "number"
               role:
@@ -12097,6 +12306,46 @@ components:
               maximum: 4294967295
           next_page_token:
             type: "string"
+    workNames.REPORT_REFUSALS:
+      name: "REPORT_REFUSALS"
+      summary: "An agent tells which connections its host has refused lately, and which addresses it has. It expects no answer, and repeats this every 30 s."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "report_refusals"
+        properties:
+          type:
+            type: "string"
+            const: "REPORT_REFUSALS"
+          report_refusals:
+            type: "object"
+            required:
+              - "refusals"
+            properties:
+              host_addresses:
+                type: "array"
+                items:
+                  type: "string"
+                  maxLength: 45
+                maxItems: 64
+              refusals:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "service"
+                    - "from"
+                    - "age_seconds"
+                  properties:
+                    service:
+                      type: "string"
+                    from:
+                      type: "string"
+                      maxLength: 256
+                    age_seconds:
+                      type: "number"
+                maxItems: 1000
     namesEvent.NAMES_CHANGED:
       name: "NAMES_CHANGED"
       summary: "The difference between two revisions of the names. An empty one is sent every few seconds, to reveal a loss."
@@ -13258,6 +13507,8 @@ components:
           type: "string"
         names:
           $ref: "#/components/schemas/ContainerInfo.Names"
+        network_policy:
+          $ref: "#/components/schemas/ContainerInfo.NetworkPolicy"
         docker:
           $ref: "#/components/schemas/ContainerInfo.DockerInfo"
         mesos:
@@ -13359,6 +13610,34 @@ components:
           items:
             type: "string"
             pattern: "^[\\w.-]{1,254}$"
+    ContainerInfo.NetworkPolicy:
+      type: "object"
+      properties:
+        project:
+          type: "object"
+          properties:
+            networks:
+              type: "array"
+              items:
+                type: "string"
+            own_networks:
+              type: "array"
+              items:
+                type: "string"
+            internal:
+              type: "boolean"
+        open:
+          type: "boolean"
+        reachable_from:
+          type: "array"
+          items:
+            type: "string"
+        service:
+          type: "string"
+        ports:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/NetworkPolicy.Port"
     ContainerStatus:
       type: "object"
       properties:
@@ -13589,6 +13868,9 @@ components:
           $ref: "#/components/schemas/DurationInfo"
         labels:
           $ref: "#/components/schemas/Labels"
+        reuse:
+          type: "boolean"
+          description: "Meseta only, in LAUNCH. If an executor with this id runs on the agent, the task goes to it, and only `command.user` must be the same. If none runs and the command is missing, the task is dropped."
       description: "The program that runs tasks on an agent."
     FileInfo:
       type: "object"
@@ -13677,7 +13959,7 @@ components:
         checkpoint:
           type: "boolean"
           default: false
-          description: "Whether its tasks survive a restart of their agent. It cannot change."
+          description: "Whether its tasks survive a restart of their agent. It cannot be turned off again."
         role:
           type: "string"
           default: "*"
@@ -14457,6 +14739,48 @@ components:
           maximum: 4294967295
         protocol:
           type: "string"
+    NetworkPolicy:
+      type: "object"
+      properties:
+        project:
+          type: "object"
+          properties:
+            networks:
+              type: "array"
+              items:
+                type: "string"
+            own_networks:
+              type: "array"
+              items:
+                type: "string"
+            internal:
+              type: "boolean"
+        open:
+          type: "boolean"
+        reachable_from:
+          type: "array"
+          items:
+            type: "string"
+    NetworkPolicy.Port:
+      type: "object"
+      required:
+        - "protocol"
+        - "host_port"
+      properties:
+        protocol:
+          enum:
+            - "tcp"
+            - "udp"
+        host_port:
+          type: "integer"
+          minimum: 1
+          maximum: 65535
+        container_port:
+          type: "integer"
+          minimum: 1
+          maximum: 65535
+        published:
+          type: "boolean"
     NetworkProtocol:
       enum:
         - "IPv4"
@@ -16290,6 +16614,23 @@ components:
                 type: "string"
               take:
                 type: "string"
+    Work.NameEndpoint:
+      type: "object"
+      required:
+        - "task_id"
+        - "address"
+        - "ports"
+      properties:
+        task_id:
+          type: "string"
+        address:
+          type: "string"
+        inner_address:
+          type: "string"
+        ports:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/NetworkPolicy.Port"
     Work.NameEntry:
       type: "object"
       required:
@@ -16317,6 +16658,22 @@ components:
           type: "array"
           items:
             $ref: "#/components/schemas/Work.NameTask"
+        policy:
+          $ref: "#/components/schemas/NetworkPolicy"
+        team:
+          type: "string"
+        uid:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        host_addresses:
+          type: "array"
+          items:
+            type: "string"
+        endpoints:
+          type: "array"
+          items:
+            $ref: "#/components/schemas/Work.NameEndpoint"
         host:
           type: "string"
     Work.NameTarget:
@@ -17235,6 +17592,28 @@ components:
               type: "number"
             reason:
               type: "string"
+    Work.ServiceAccess:
+      type: "object"
+      required:
+        - "policy"
+        - "refused"
+      properties:
+        team:
+          type: "string"
+        policy:
+          $ref: "#/components/schemas/NetworkPolicy"
+        refused:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "from"
+              - "last"
+            properties:
+              from:
+                type: "string"
+              last:
+                type: "number"
     Work.ShadowedRoute:
       type: "object"
       required:
