@@ -8,7 +8,15 @@ import { frameworkIdProblem } from '../../../protocol/v1/ids.ts'
 import type { GatewayContext } from '../context.ts'
 import { encodeRecord } from '../http/recordio.ts'
 import { ResponseStream } from '../http/response-stream.ts'
-import { CallRefused, checked, empty, json, refusal, streamResponse, text } from '../http/responses.ts'
+import {
+  CallRefused,
+  checked,
+  empty,
+  json,
+  refusal,
+  streamResponse,
+  text,
+} from '../http/responses.ts'
 import { schedulerStatus } from '../http/status-codes.ts'
 import type { Wire } from './protobuf/index.ts'
 import { answerWire, readCall } from './requests.ts'

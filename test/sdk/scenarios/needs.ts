@@ -261,7 +261,10 @@ topic.scenario(
   async (sdk) => {
     const info = { roles: ['front', 'back'] }
     const program = await sdk.framework(await plainCluster(), {
-      javascript: { framework: { ...info, capabilities: [{ type: 'MULTI_ROLE' }] }, suppressedRoles: info.roles },
+      javascript: {
+        framework: { ...info, capabilities: [{ type: 'MULTI_ROLE' }] },
+        suppressedRoles: info.roles,
+      },
       python: { info, capabilities: ['MULTI_ROLE'] },
     })
     const need = { cpus: 0.1, mem: 32, role: 'back' }
