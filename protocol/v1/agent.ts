@@ -114,6 +114,13 @@ export function missingFeatures(features: AgentInfo['features'] = []): string[] 
   return features.flatMap(({ name, missing }) => (missing === undefined ? [] : name))
 }
 
+/** Why an agent does not enforce the network policy, or what to do about it. Undefined if it does. */
+export function lackOfPolicy({ features = [] }: AgentInfo): string | undefined {
+  const feature = features.find(({ name }) => name === 'network_policy')
+  // COMPAT(0.9.0): its agents list other features, but not this one.
+  return feature === undefined && features.length > 0 ? 'upgrade the agent' : feature?.missing
+}
+
 /** What an offer says about the features of its agent. */
 export function featuresInOffer(features: AgentInfo['features'] = []): {
   readonly missing_features?: string[]

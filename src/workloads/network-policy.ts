@@ -4,8 +4,7 @@
  */
 
 import type { NetworkPolicy, PolicyPort } from '../../protocol/v1/network-policy.ts'
-import type { Acls } from '../security/acl/index.ts'
-import { teamOfUser } from '../security/acl/network-policy.ts'
+import type { Sender } from '../security/acl/network-policy.ts'
 import { networkOf, ownPorts, privatePorts, protocolOf } from './network.ts'
 import { tasksOf } from './parts.ts'
 import { projectOf } from './project-networks.ts'
@@ -46,7 +45,7 @@ export function policyPortsOf(
   taken: Readonly<Record<string, number>>,
 ): PolicyPort[] {
   const own = networkOf(template) === undefined ? {} : ownPorts(template.ports, taken)
-  const published = projectOf(template) === undefined ? [] : publishedPorts(template, settings)
+  const published = publishedPorts(template, settings)
   return Object.entries(taken).map(([name, host_port]) => ({
     protocol: protocolOf(template.ports[name]),
     host_port,
@@ -55,14 +54,21 @@ export function policyPortsOf(
   }))
 }
 
-function publishedPorts(template: Template, settings: PolicySettings): string[] {
+/** The names of the ports that a project opens to other projects. */
+export function publishedPorts(template: Template, settings: PolicySettings): string[] {
+  if (projectOf(template) === undefined) return []
   const closed = privatePorts(template)
-  const routed = routesOf(settings)
-    .filter((route) => !isOnLoopback(route))
-    .map((route) => portOfRoute(route, template.ports))
+  const routed = routedPorts(template, settings)
   return Object.keys(template.ports).filter(
     (name) => !closed.includes(name) || routed.includes(name),
   )
+}
+
+/** The names of the ports that every task reaches through a proxy. */
+export function routedPorts(template: Template, settings: PolicySettings): string[] {
+  return routesOf(settings)
+    .filter((route) => !isOnLoopback(route))
+    .flatMap((route) => portOfRoute(route, template.ports) ?? [])
 }
 
 /** In Docker, no container reaches a port that is published as `127.0.0.1:5432:5432`. */
@@ -70,15 +76,11 @@ function isOnLoopback({ address }: RouteDocument): boolean {
   return address?.every((each) => each.startsWith('127.') || each === '::1') ?? false
 }
 
-/**
- * In its own network, a host knows a sender only by its user. This is a user of a team's document by
- * which it cannot tell that team, in words for a message.
- */
-export function unrestrictedUser(template: Template, acls: Acls, team: string): string | undefined {
-  if (networkOf(template) !== undefined) return undefined
-  for (const { user, image_user } of tasksOf(template)) {
-    if (user === undefined || image_user) return 'the user of its image'
-    if (teamOfUser(acls, user) !== team) return user
-  }
-  return undefined
+/** The main task, the init tasks and the sidecars. */
+export function sendersOf(template: Template): Sender[] {
+  const network = networkOf(template)
+  return tasksOf(template).map(({ user, image_user }) => ({
+    user: image_user ? undefined : user,
+    network,
+  }))
 }

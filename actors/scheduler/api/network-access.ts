@@ -1,13 +1,14 @@
 /** Tells callers who may connect to a service, and warns where a document will not do what it seems to. */
 
-import type { AgentInfo } from '../../../protocol/v1/agent.ts'
+import { lackOfPolicy } from '../../../protocol/v1/agent.ts'
 import type { Finding, Reason, ServiceAccess } from '../../../protocol/work/index.ts'
 import { qualifyName, roleOfName, shortName } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { nearest } from '../../../src/base/input/suggestions.ts'
 import { isInSubtree } from '../../../src/resources/index.ts'
+import { exemptionOf } from '../../../src/security/acl/network-policy.ts'
 import { hasSeveralTeams, teamOf, teamOfName } from '../../../src/security/acl/team-shares.ts'
-import { policyOf, unrestrictedUser } from '../../../src/workloads/network-policy.ts'
+import { policyOf, sendersOf } from '../../../src/workloads/network-policy.ts'
 import { projectOf } from '../../../src/workloads/project-networks.ts'
 import type { ServiceDocument, WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { eachDocument } from '../../../src/workloads/uses.ts'
@@ -67,18 +68,21 @@ export function enforcementWarnings(
   state: PlacementState,
   documents: WorkloadDocuments,
 ): Finding[] {
-  const all = eachDocument(documents)
-  const first = all.find((each) => isRestricted(state, each))
-  return all.flatMap((each) =>
-    [...(each === first ? hostWarnings(state) : []), ...userWarnings(state, each)].map(
-      (reason) => ({ ...reason, kind: each.kind, name: each.name }),
-    ),
+  const first = eachDocument(documents).find((each) => isRestricted(state, each))
+  if (first === undefined) return []
+  return hostWarnings(state).map((reason) => ({ ...reason, kind: first.kind, name: first.name }))
+}
+
+/** Of the documents of teams whose tasks the rules do not restrict. */
+export function exemptionWarnings(state: Core, documents: WorkloadDocuments): Finding[] {
+  return eachDocument(documents).flatMap((each) =>
+    senderWarnings(state, each).map((reason) => ({ ...reason, kind: each.kind, name: each.name })),
   )
 }
 
 function hostWarnings({ surveyor }: PlacementState): Reason[] {
   const infos = surveyor.last?.agents.map(({ agent_info }) => agent_info) ?? []
-  return [...Map.groupBy(infos, lackOf)].flatMap(([lack, lacking]) => {
+  return [...Map.groupBy(infos, lackOfPolicy)].flatMap(([lack, lacking]) => {
     if (lack === undefined) return []
     const hosts = [...new Set(lacking.map(({ hostname }) => hostname))].sort()
     const more = hosts.length > HOSTS_SHOWN ? ` and ${hosts.length - HOSTS_SHOWN} more` : ''
@@ -88,19 +92,15 @@ function hostWarnings({ surveyor }: PlacementState): Reason[] {
   })
 }
 
-function lackOf({ features = [] }: AgentInfo): string | undefined {
-  const feature = features.find(({ name }) => name === 'network_policy')
-  // COMPAT(0.9.0): its agents list other features, but not this one.
-  return feature === undefined && features.length > 0 ? 'upgrade the agent' : feature?.missing
-}
-
-function userWarnings(state: Core, { name, document }: Described): Reason[] {
+function senderWarnings(state: Core, { name, document }: Described): Reason[] {
   const acls = state.rules.known
   const team = teamOfName(state, acls, name)
   if (acls === undefined || team === undefined || !hasSeveralTeams(acls)) return []
-  const user = unrestrictedUser(document as ServiceDocument, acls, team)
-  if (user === undefined) return []
-  const message = `may reach the services of other teams: it runs in the host's network as ${user}, who belongs to no single team. Give it net = "bridge", or a user that only ${team} has`
+  const [exemption] = sendersOf(document as ServiceDocument).flatMap(
+    (sender) => exemptionOf(acls, team, sender) ?? [],
+  )
+  if (exemption === undefined) return []
+  const message = `may reach the services of other teams: it runs ${exemption.how}. ${exemption.advice}`
   return [because('RULES_NOT_ENFORCED', message)]
 }
 

@@ -1,4 +1,4 @@
-/** A host knows a task in its own network only by its user. This says which team that is. Pure. */
+/** Whether a host can tell the team of a task, by its address or its user. Pure. */
 import { taskUser } from '../../../protocol/task-user.ts'
 import type { Acls } from './rules.ts'
 import { teamOfRole } from './teams.ts'
@@ -18,4 +18,49 @@ export function teamOfUser(acls: Acls, user: string): string | undefined {
       (team.member_users && rolesOfMember.some((role) => teamOfRole(acls, role) === team)),
   )
   return users.length === 1 ? users[0]?.name : undefined
+}
+
+/** What decides whether the rules of its host apply to a task. */
+export interface Sender {
+  /** Undefined: that of its image. */
+  readonly user: string | undefined
+  /** Undefined: that of its host. */
+  readonly network: string | undefined
+  readonly isDocker?: boolean
+}
+
+/** Why the task of a team may reach the services of others, and what to do. */
+export interface Exemption {
+  /** Continues "it runs". */
+  readonly how: string
+  readonly advice: string
+}
+
+/** Undefined if the rules apply to this task of the team. */
+export function exemptionOf(
+  acls: Acls,
+  team: string,
+  { user, network, isDocker }: Sender,
+): Exemption | undefined {
+  if (isDocker)
+    return {
+      how: 'in a container of type DOCKER',
+      advice: 'Use the type MESOS with the same image',
+    }
+  if (network === 'bridge' || network === 'none') return undefined
+  // Only the agents know the plugins of a network. Other hosts never learn the addresses in it.
+  if (network !== undefined)
+    return {
+      how: `in the network ${network}, whose traffic may bypass the rules in both directions, as with macvlan`,
+      advice: 'Use net = "bridge"',
+    }
+  if (user !== undefined && teamOfUser(acls, user) === team) return undefined
+  // A role that becomes a team leaves its stored documents as they are.
+  const isFromBefore = user === taskUser.name && teamOfRole(acls, team)?.own_user
+  return {
+    how: `in the host's network as ${user ?? 'the user of its image'}, who belongs to no single team`,
+    advice: isFromBefore
+      ? `Apply its file again without a user, so that it gets the user of ${team}`
+      : `Use net = "bridge", or a user that only ${team} has`,
+  }
 }

@@ -35,7 +35,7 @@ import type { Handlers } from '../handlers.ts'
 import { answerIn, recordAnswer } from '../idempotency.ts'
 import { documentsOf } from '../namespaces.ts'
 import { existing, isInTeam } from '../needs.ts'
-import { enforcementWarnings, reachabilityWarnings } from '../network-access.ts'
+import { enforcementWarnings, exemptionWarnings, reachabilityWarnings } from '../network-access.ts'
 import { overwriteRefusals } from '../overwriting.ts'
 
 export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
@@ -79,6 +79,7 @@ export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
       ...warningsAbout(state, documents, all),
       ...(plan ? updateWarnings(state.placement, documents, all) : []),
       ...(plan ? enforcementWarnings(state.placement, documents) : []),
+      ...exemptionWarnings(state, documents),
       ...writers,
     ]
     const byDocument = Map.groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)

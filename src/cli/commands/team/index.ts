@@ -65,6 +65,10 @@ const add = clusterCommand({
     const note = seccompNote(settings)
     if (note !== undefined) terminal.note(note)
     warnOfUsers(name, given, teams, terminal)
+    if (options.adopt && !existed && settings.own_user !== false)
+      terminal.note(
+        `warning: adopted services and jobs keep their users, and may reach the services of other teams. Apply their files again, so that they get the user of ${name}.`,
+      )
     for (const other of teams.filter((each) => each.name !== name)) {
       const [outer, inner] = isWithin([name], other.name) ? [name, other.name] : [other.name, name]
       if (isWithin([outer], inner))
