@@ -142,8 +142,8 @@ test('a member learns which teams were refused lately, but not their projects', 
 
   await apply({ 'shop/db': db({ reachable_from: ['lab'] }) })
   assert.equal(await refused(), ['ads'])
-  const { access } = await described('shop/db')
-  assert.is(describeAccess('shop/db', access), 'team shop, lab, tasks outside teams')
+  const { access, document } = await described('shop/db')
+  assert.is(describeAccess('shop/db', document, access), 'team shop, lab, tasks outside teams')
   await w.world.advance(100_000)
   assert.equal(await refused(), [])
 })
@@ -164,6 +164,7 @@ test('a plan says where the rules will not hold, and what reachable_from does no
     await warningsOf({ 'shop/db': db({ user: 'root' }) }),
     /as root, who belongs to no single team/,
   )
+  assert.match(await warningsOf({ 'shop/db': db({ net: 'lan' }) }), /network lan, whose traffic/)
   const open = db({ reachable_from: 'all' })
   assert.is(await warningsOf({ 'shop/db': open, db: db() }), '')
 

@@ -1,4 +1,5 @@
 /** Who may connect to whom, from the documents and Compose files that people write. */
+import { describeAccess } from '../../../src/health/service-access.ts'
 import { mayConnect, type Peer } from '../../../src/resources/network-policy.ts'
 import { policyOf, policyPortsOf } from '../../../src/workloads/network-policy.ts'
 import { service } from '../../../src/workloads/spec.ts'
@@ -110,6 +111,19 @@ test('a published port is open to other projects, unless it is published on loop
     ports.flatMap((port) => (mayConnect(sender, web, port.published) ? port.container_port : []))
   assert.equal(reached(await container('lab/blog')), [80, 81])
   assert.equal(reached(await container('ads/blog')), [])
+})
+
+test('who may connect includes those who reach only a published port or a route', async () => {
+  const { document, project } = await container('shop', 'ports: ["8080:80", "81"], expose: [83]')
+  assert.is(
+    describeAccess('shop/app', document, { policy: { project }, refused: [] }),
+    'project shop; also tasks outside projects, and projects with the external network shop_default; all projects at port 81; all tasks at port 80, through a proxy',
+  )
+  const web = service.read({ command: 'x', ports: ['http'], route: 'shop.example' }).value
+  assert.is(
+    describeAccess('shop/web', web, { team: 'shop', policy: {}, refused: [] }),
+    'team shop, tasks outside teams; all tasks at port http, through a proxy',
+  )
 })
 
 test('the top of a Compose file opens each service that does not decide itself', async () => {

@@ -125,7 +125,10 @@ export async function serviceView(page: Page): Promise<ServiceView | MissingView
     hasState: Boolean((document as ServiceDocument).state_replicas),
     history,
     failedChecks: checks,
-    document: [...accessFacts(service.name, access), ...factsOf(document)],
+    document: [
+      ...accessFacts(service.name, document as ServiceDocument, access),
+      ...factsOf(document),
+    ],
     instances: instances.map((each) => ({
       ...placeOf(each),
       state: each.state,
@@ -143,11 +146,15 @@ export async function serviceView(page: Page): Promise<ServiceView | MissingView
   }
 }
 
-function accessFacts(name: string, access: ServiceAccess | undefined): Fact[] {
+function accessFacts(
+  name: string,
+  document: ServiceDocument,
+  access: ServiceAccess | undefined,
+): Fact[] {
   if (access === undefined) return []
   const refused = access.refused.map(({ from }) => from).join(', ')
   return [
-    { name: 'Who may connect', value: describeAccess(name, access) },
+    { name: 'Who may connect', value: describeAccess(name, document, access) },
     ...(refused === '' ? [] : [{ name: 'Refused lately', value: refused }]),
   ]
 }

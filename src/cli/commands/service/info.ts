@@ -151,7 +151,7 @@ function accessFacts(
   const refused = access?.refused.map(({ from, last }) => `${from} (${age(last * 1000)} ago)`) ?? []
   const advice = 'To admit one, add it to reachable_from'
   return [
-    ['reachable from', describeAccess(name, access)],
+    ['reachable from', describeAccess(name, document, access)],
     ...(refused.length > 0 ? [['refused', `${refused.join(', ')}. ${advice}`] as const] : []),
     ...(access?.policy.project?.internal
       ? [['internal', 'it reaches nothing outside the cluster'] as const]
