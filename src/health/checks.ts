@@ -65,7 +65,7 @@ export function* checkProblems(failures: readonly Failure[]): Generator<Problem>
       'network-policy-failed',
       subjectOf(policies),
       `the tasks on ${hostsOf(policies)} may reach the closed ports of other teams and projects: ${policies[0].error}`,
-      `On ${policies[0].host}, check that nft works, and that the kernel has the modules nf_tables, nft_fib_inet, nft_reject_inet and br_netfilter. The host tries again by itself.`,
+      `On ${policies[0].host}, read names/resolver.log in the agent's work directory. Check that nft works, and that the kernel has the modules nf_tables, nft_fib_inet, nft_reject_inet and br_netfilter. The host tries again by itself.`,
     )
   const peers = [...Map.groupBy(of('peer'), ({ target }) => target)]
   for (const [address, all] of peers.slice(0, peersMax)) {

@@ -5,7 +5,12 @@ import { namesFiles, type ResolverJob } from './directory.ts'
 export * from './directory.ts'
 export { containerHosts, ownNames } from './hosts-file.ts'
 export { bridgeFilterAdvice, bridgeSettings } from './policy/bridge-filter.ts'
-export { type Attachment, type LocalTask, pendingSuffix } from './policy/local-task.ts'
+export {
+  type Attachment,
+  type LocalTask,
+  pendingSuffix,
+  RULES_MS_MAX,
+} from './policy/local-task.ts'
 export { DOCKER_RESOLVER, parseRange } from './range.ts'
 export { type Resident, residentSuffix } from './residents.ts'
 export { hasResolver, taskNsswitchConf, withDnsSettings } from './resolv-conf.ts'

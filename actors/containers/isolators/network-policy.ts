@@ -11,6 +11,7 @@ import {
   type LocalTask,
   namesFiles,
   pendingSuffix,
+  RULES_MS_MAX,
   residentSuffix,
 } from '../../../src/names/index.ts'
 import { recordSuffixes } from '../../../src/runtime/index.ts'
@@ -28,8 +29,6 @@ interface PolicyConfig {
   readonly role: string
 }
 
-/** The first task with a policy starts together with the resolver. */
-const RULES_MS_MAX = 15_000
 const POLL_MS = 10
 /** Programs of the host, proxies and the plain tasks of operators run as these. They reach everything. */
 const commonUids: readonly number[] = [0, 65_534, taskUser.uid]
@@ -136,7 +135,9 @@ async function awaitRules(
   if (!hasResolver()) return
   await writeText(disk, pending, '', 0o600)
   const deadline = clock.monotonic() + RULES_MS_MAX
-  while (hasResolver() && (await disk.stat(pending)) !== undefined) {
+  while ((await disk.stat(pending)) !== undefined) {
+    if (!hasResolver()) return disk.removeTree(pending)
+    // The file stays, so that the checks of the host report it.
     if (clock.monotonic() > deadline)
       return log.write('warn', 'a task starts before the resolver has loaded its network policy')
     signal.throwIfAborted()

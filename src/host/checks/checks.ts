@@ -22,6 +22,7 @@ import { isLoopback } from '../../security/servers/server.ts'
 import type { Host } from '../files/host.ts'
 import { agentDirectory, resolverFiles } from '../files/identity.ts'
 import { proxyListen } from '../files/programs.ts'
+import { policyProblem } from './network-policy.ts'
 import {
   askProxy,
   askResolver,
@@ -69,7 +70,7 @@ export class HostChecks {
     const checks = [
       ...[...new Set([...own, ...directories])].filter(isToBeWritten).map(diskCheck),
       ...(names ? [namesCheck(names.status, residents)] : []),
-      ...policyChecks(names),
+      ...(agent ? policyChecks(host, names) : []),
       ...bridgeChecks(residents, peers[0]?.target),
       ...(proxy ? proxyChecks(host) : []),
       ...peers,
@@ -172,10 +173,18 @@ function namesCheck(
 }
 
 /** None while no service is closed to anybody. */
-function policyChecks({ table, status }: Partial<ReturnType<typeof namesOf>> = {}): Check[] {
-  const problem = status?.policy?.problem
-  if (problem === undefined && !table?.entries.some(({ policy }) => policy && !policy.open))
-    return []
+function policyChecks(
+  host: Host,
+  { table, status }: Partial<ReturnType<typeof namesOf>> = {},
+): Check[] {
+  const isNeeded = table?.entries.some(({ policy }) => policy && !policy.open)
+  const problem = policyProblem(
+    resolverFiles(host),
+    isNeeded ? table : undefined,
+    status?.policy,
+    Date.now(),
+  )
+  if (problem === undefined && !isNeeded) return []
   const attempt = async () => {
     if (problem !== undefined) throw new Error(problem)
   }

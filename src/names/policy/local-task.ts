@@ -28,3 +28,5 @@ export interface LocalTask {
 
 /** A task that waits for its rules has an empty file with this suffix. The resolver removes it. */
 export const pendingSuffix = '.pending'
+/** A task starts without its rules after this time. The first one starts together with the resolver. */
+export const RULES_MS_MAX = 15_000
