@@ -22,7 +22,7 @@ export const taskSettings = {
     'K[=SECRET]',
   ),
   user: option.text(
-    'user to run as; with an image also one of its users, or USER:GROUP (default: the calling user)',
+    "user to run as; with an image also one of its users, or USER:GROUP (default: the calling user, or in a team's role the team's)",
     'USER',
   ),
   shell: option.flag('run the operands as one line with sh -c'),

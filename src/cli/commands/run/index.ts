@@ -24,6 +24,7 @@ import { follow } from './follow.ts'
 import { groupWork } from './group.ts'
 import { needsShellMemory, shellMemory } from './shell-memory.ts'
 import { singleWork } from './specs.ts'
+import { teamUser } from './team-user.ts'
 
 export const runCommand = command({
   name: 'run',
@@ -82,8 +83,10 @@ export const runCommand = command({
   },
   async run({ options: given, operands, terminal, sources }) {
     // In a script, `--user "$UNSET"` runs the task as the caller, who may be root.
-    if (sources.flags.get('--user') === '')
-      terminal.note(`warning: --user is empty, so the task runs as ${callerName()}`)
+    if (sources.flags.get('--user') === '') {
+      const inTeam = given.role === '*' ? '' : ", or in a team's role as its user"
+      terminal.note(`warning: --user is empty, so the task runs as ${callerName()}${inTeam}`)
+    }
     if (!given.plan) warnOfIgnored({ sources, terminal }, ['--output'], 'without --plan')
     if (given.file !== '') warnOfIgnored({ sources, terminal }, ['--shell'], 'with --file')
     const typed = withShortMounts(fromSubmitter(given, terminal))
@@ -99,7 +102,10 @@ export const runCommand = command({
       return withCluster(options, (client) => runAsJob({ client, ...run }))
     const work = options.file === '' ? singleWork(run) : groupWork(run)
     return withCluster(options, async (client) => {
-      if (!options.plan) return follow({ client, ...run, work })
+      if (!options.plan) {
+        const user = (await teamUser(client, options, work)) ?? options.user
+        return follow({ client, ...run, options: { ...options, user }, work })
+      }
       const snapshot = await readClusterSnapshot(client, options)
       return plan(feasibility(snapshot, work.placement), options, terminal)
     })

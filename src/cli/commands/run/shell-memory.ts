@@ -4,7 +4,6 @@ import { agentsOf } from '../../../cluster/agents.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { isMember } from '../../../cluster/login.ts'
 import { ignoreCodes } from '../../../cluster/refusals.ts'
-import { isInSubtree } from '../../../resources/index.ts'
 import { valueIn } from '../../../settings/config-file.ts'
 import type { Sources } from '../../../settings/settings.ts'
 import {
@@ -14,6 +13,7 @@ import {
 } from '../../../submit/tasks/feasibility.ts'
 import type { RunOptions } from '../../../submit/tasks/options.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
+import { nearestTeam } from './team-user.ts'
 
 const SIZES_MB = [512, 256, 128, 64, 32]
 
@@ -34,10 +34,7 @@ export async function shellMemory(
   const answer = await client.master(GetTeams).catch(() => undefined)
   const { teams = [], default_team = '*' } = answer?.get_teams ?? {}
   const role = options.role === '*' ? default_team : options.role
-  const [nearest] = teams
-    .filter(({ name }) => isInSubtree(role, name))
-    .sort((a, b) => b.name.length - a.name.length)
-  const { shell_mem, memory_limit } = nearest?.settings ?? {}
+  const { shell_mem, memory_limit } = nearestTeam(teams, role)?.settings ?? {}
   if (!memory_limit) return shell_mem || options.mem
   const mem = shell_mem || largestFitting(await readRoom(client), { ...options, role })
   if (process.stderr.isTTY)
