@@ -421,6 +421,17 @@ test('a file must say whether a service keeps the former default of restart', as
   assert.equal([await errorsOf(noted.keep), await errorsOf(noted.take)], [[], []])
 })
 
+test('one refusal names both former defaults that a file lacks', async () => {
+  const noted = ['restart', 'reachable_from'].map((field) => ({ field, keep: 'a', take: 'b' }))
+  const cluster = clusterWith([], { formerDefaults: new Map([['db', noted]]) })
+  const lacking = async (top: string) => {
+    const { errors } = await convert(`${top}\nservices: { db: { image: db } }`, {}, { cluster })
+    return errors.join().match(/(?<=does not set )\w+/g)
+  }
+  assert.equal(await lacking(''), ['restart', 'reachable_from'])
+  assert.equal(await lacking('x-meseta: { reachable_from: [] }'), ['restart'])
+})
+
 test('the options and names of a container keep their meaning', async () => {
   const { web, warnings, errors } = await convert(`services:
   web:

@@ -138,7 +138,7 @@ function convert(
   checkGroups(groups, members, findings)
   checkDatabases(members, project)
   for (const { kind, main } of groups)
-    if (kind === 'service') checkFormerRestart(main, cluster, findings)
+    if (kind === 'service') checkFormerRestart(main, cluster, project, findings)
   if (cluster !== undefined) checkOwnData(listed, stores, cluster, findings)
   let finder: PortFinder | undefined
   const found = new Map<Group, Port[]>()
@@ -208,20 +208,29 @@ function convert(
   }
 }
 
-/** The scheduler cannot tell that the file lacks the key, because the document has a value in any case. */
+/**
+ * The scheduler cannot tell that the file lacks `restart`, because the document has a value in any case.
+ * It does not see a file that is refused here, so this names a missing `reachable_from` too.
+ */
 function checkFormerRestart(
   { key, value, restart }: Outline,
   cluster: Site['cluster'],
+  project: Project,
   findings: Findings,
 ): void {
-  const noted = cluster?.formerDefaults?.get(nameOf(key))?.find(({ field }) => field === 'restart')
+  const noted = cluster?.formerDefaults?.get(nameOf(key)) ?? []
   const own = value.get('x-meseta')
-  if (noted === undefined || restart !== undefined) return
-  if (own?.isTable && (own.has('restart') || own.has('scale'))) return
-  findings.refuse(
-    value.at,
-    `does not set restart, whose default has changed since it was applied. To keep it as it is, add '${noted.keep}'. To take the new default, add '${noted.take}'`,
-  )
+  const has = (field: string): boolean => Boolean(own?.isTable && own.has(field))
+  if (!noted.some(({ field }) => field === 'restart')) return
+  if (restart !== undefined || has('restart') || has('scale')) return
+  const saysWho =
+    has('reachable_from') || findings.attempt(() => reachableFromOf(project)) !== undefined
+  const lacking = saysWho ? ['restart'] : ['restart', 'reachable_from']
+  for (const { field, keep, take } of noted.filter(({ field }) => lacking.includes(field)))
+    findings.refuse(
+      value.at,
+      `does not set ${field}, whose default has changed since it was applied. To keep it as it is, add '${keep}'. To take the new default, add '${take}'`,
+    )
 }
 
 /** Names only the steps that are still to do. */
