@@ -46,6 +46,16 @@ const kinds = {
 } as const
 type Kind = keyof typeof kinds
 
+/**
+ * Linux sends an address only one ICMP error a second, so most refused datagrams of a container would
+ * time out. It does not limit "fragmentation needed". So the rules ask for that error, and give it the
+ * right code on its way out. A real one has an MTU.
+ */
+const unlimitedError = {
+  rejection: 'reject with icmp frag-needed',
+  correction: 'icmp type 3 icmp code 4 icmp mtu 0 icmp code set 3',
+} as const
+
 type Entry = readonly [key: string, receiver: Receiver]
 
 /** No port is open to these because of who they are. */
@@ -85,9 +95,9 @@ export function policyRules(peers: Peers, range: string | undefined): PolicyRule
   chains.set('foreign_address', {
     rules: ['meta l4proto != { tcp, udp } accept', ...closed.map((each) => `${each} goto refuse`)],
   })
-  const hooked = (hook: string, rule: string) =>
-    chains.set(hook, { hook: `type filter hook ${hook} priority -5;`, rules: [rule] })
-  hooked('output', 'ct state new meta skuid vmap @users')
+  const hooked = (hook: string, ...all: string[]) =>
+    chains.set(hook, { hook: `type filter hook ${hook} priority -5;`, rules: all })
+  hooked('output', 'ct state new meta skuid vmap @users', unlimitedError.correction)
   hooked('input', 'ct state new goto from_container')
   hooked('forward', 'ct state new goto from_container')
   addRefusal(sets, chains)
@@ -108,12 +118,13 @@ function addRefusal(sets: Map<string, NftSet>, chains: Map<string, NftChain>): v
       'meta mark set 0 goto refuse',
     ],
   })
-  // Linux limits the rate of ICMP errors, but not of resets. It sends a reset to a bridge without
-  // translating it back, so the packet first gets the destination that the sender knows.
+  // Linux sends a reset to a bridge without translating it back, so the packet first gets the
+  // destination that the sender knows.
   chains.set('refuse', {
     rules: [
       'meta nfproto ipv4 meta l4proto tcp ct status dnat ip daddr set ct original ip daddr tcp dport set ct original proto-dst',
       'meta l4proto tcp reject with tcp reset',
+      `iifname @bridges meta mark & ${FOREIGN_ADDRESS_MARK} == 0 meta l4proto udp ${unlimitedError.rejection}`,
       'reject',
     ],
   })
