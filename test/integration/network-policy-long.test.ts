@@ -57,9 +57,6 @@ def outcome(protocol, host, port, source=None):
 for target in sys.argv[1:]: print(outcome(*target.split()))
 `
 
-/** Otherwise Linux sends a container one ICMP error a second, which would make the table slow. */
-const unlimitedErrors = 'sysctl -qw net.ipv4.icmp_ratelimit=0 net.ipv6.icmp.ratelimit=0'
-
 const pair = (field: 'service' | 'to') => ({
   tcp: { [field]: 7 },
   udp: { [field]: 7, protocol: 'udp' },
@@ -227,8 +224,8 @@ onHosts(
     const [, token] = (await h1.run('meseta init')).match(/(?<=^ *meseta join )\S+/gm) ?? []
     await Promise.all([h2, h3].map((host) => host.run(`meseta join ${token} ${h1.address}`)))
     // Meseta must turn it on for its own bridge.
-    await h1.run(`sysctl -qw net.bridge.bridge-nf-call-ip{,6}tables=0 && ${unlimitedErrors}`)
-    await h1.write('/srv/client.py', client)
+    await h1.run('sysctl -qw net.bridge.bridge-nf-call-ip{,6}tables=0')
+    for (const host of hosts.all) await host.write('/srv/client.py', client)
     await soon('the scheduler', () => h1.run('meseta service ls >/dev/null && echo up'))
     await h1.run('meseta team add lab && meseta team add shop')
     await apply(services)
@@ -333,6 +330,30 @@ onHosts('service info names the teams and projects that were refused', slow, asy
     assert.equal(await refused('wiki/app'), ['shop/blog', 'vault'])
     return true
   })
+  const printed = await h1.run('meseta service info lab/six')
+  assert.match(printed, /^refused +shop\S* \(\w+ ago\), shop\S* \(\w+ ago\)\. To admit one/m)
+})
+
+onHosts('a route leads every task to a private and closed port on another host', slow, async () => {
+  await apply({ 'lab/routed': ['h2', { ...bridged, route: { kind: 'tcp', listen: 7007 } }] })
+  for (const sender of ['shop', "shop's container"] as const)
+    await becomes(sender, 'open', `tcp ${h1.address} 7007`)
+})
+
+onHosts("doctor names a team's tasks only if the rules do not restrict them", slow, async () => {
+  const warnings = async () => (await h1.try('meseta doctor')).stdout.match(/^warn +tasks of .*/gm)
+  await apply({ 'shop/rooted': ['h2', { user: 'root' }] })
+  assert.equal(await soon('the warning', warnings), [
+    "warn  tasks of shop may reach the services of other teams (shop/rooted): each runs in the host's network as root, who belongs to no single team",
+  ])
+})
+
+onHosts("an administrator's command in a team's role is a task of that team", slow, async () => {
+  const command = "python3 /srv/client.py 'tcp plain.lab.meseta.internal 7'"
+  const outcomeIn = (role: string) =>
+    h1.run(`meseta run --role ${role} --cpus 0.01 -- ${command} 2>/dev/null`)
+  assert.match(await outcomeIn('shop/eu'), /^refused$/m)
+  assert.match(await outcomeIn('eng'), /^open$/m)
 })
 
 onHosts('reachable_from changes without a restart', slow, async () => {
@@ -371,6 +392,12 @@ onHosts('on a host that cannot load its rules, tasks start and doctor says so', 
   )
   await h2.run('rm /usr/local/sbin/nft')
   await soon('the rules', async () => /^ok +this host keeps its tasks from/m.test(await findings()))
+})
+
+onHosts('a host that leaves removes its rules', slow, async () => {
+  assert.match(await h3.run('nft list tables'), '_policy')
+  await h3.run('meseta host leave --yes')
+  assert.not.match(await h3.run('nft list tables'), 'meseta')
 })
 
 onHosts('a host keeps its rules while its agent is down, and repairs them', slow, async () => {
