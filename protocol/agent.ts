@@ -299,6 +299,8 @@ export const ServeTaskFile = message(
     login: Type.Optional(Type.String()),
     /** The login may use any framework id, so it needs the permissions of an operator who reads files. */
     needs_access: Type.Boolean(),
+    /** The framework has no principal, because it subscribed before there were logins. */
+    is_anonymous: Type.Boolean(),
   }),
   Type.Object({}),
 )

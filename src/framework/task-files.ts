@@ -103,6 +103,7 @@ export class TaskFiles {
    * @example console.log(String(await driver.files.read(status, 'stderr', { offset: -1000 })))
    */
   async read(task: TaskReference, path = 'stdout', options: ReadOptions = {}): Promise<Buffer> {
+    checkOptions(options, 'read', 'offset', 'length')
     return Buffer.concat(await Array.fromAsync(this.stream(task, path, options)))
   }
 
@@ -116,6 +117,7 @@ export class TaskFiles {
     options: StreamOptions = {},
   ): AsyncGenerator<Buffer, void> {
     const { offset: start = 0, length = Number.POSITIVE_INFINITY, follow = false } = options
+    checkOptions(options, 'stream', 'offset', 'length', 'follow')
     checkRange(start, length)
     const visit = visitOf(task, path, options)
     const partAt = (offset: number, length: number, waits = false) => {
@@ -144,6 +146,7 @@ export class TaskFiles {
 
   /** The entries of a directory, by name. */
   async list(task: TaskReference, path = '.', options: ListOptions = {}): Promise<TaskFileEntry[]> {
+    checkOptions(options, 'list')
     const visit = visitOf(task, path, options)
     const entries: TaskFileEntry[] = []
     let after: string | undefined
@@ -260,6 +263,11 @@ function visitOf(
 function placeOf(status: Exclude<TaskReference, string>): TaskPlace {
   const { agent_id, executor_id, container_status } = status
   return defined({ agent_id, executor_id, container_id: container_status?.container_id })
+}
+
+function checkOptions(options: ListOptions, method: string, ...own: string[]): void {
+  const wrong = Object.keys(options).find((name) => name !== 'timeoutMs' && !own.includes(name))
+  if (wrong !== undefined) throw new TypeError(`${wrong} is not an option of files.${method}`)
 }
 
 function checkRange(offset: number, length: number): void {

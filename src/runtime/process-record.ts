@@ -12,6 +12,7 @@
  *   unknown figure is empty;
  * - `.stopping`: a symbolic link, there once the process is told to stop. Its launcher then waits for all that it started;
  * - `.job`: a symbolic link, there if an ended process has left the results of a job;
+ * - `.principal`: a symbolic link to `principal=NAME`, there if the framework of a task or an executor has one;
  * - `.plan`: what was prepared for it, and must be undone after its end;
  * - `.setup`: a directory of whoever prepared it, for what it needs while it lives.
  */
@@ -24,6 +25,7 @@ export const suffixes = {
   usage: '.usage',
   stopping: '.stopping',
   job: '.job',
+  principal: '.principal',
   plan: '.plan',
   setup: '.setup',
 } as const

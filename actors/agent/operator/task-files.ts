@@ -72,7 +72,9 @@ function serve(state: AgentState, order: Order, respond: Respond, cx: Context): 
       const details = { task_id: task_id.value, hostname: state.info.hostname }
       if (sandbox === undefined)
         return done(fail(wasLive ? 'TASK_NOT_STARTED' : 'NO_SANDBOX', details))
-      const refusal = order.needs_access ? refusalOfOperator(state, login, sandbox, cx) : undefined
+      const refusal =
+        refusalOfStranger(order, sandbox) ??
+        (order.needs_access ? refusalOfOperator(state, login, sandbox, cx) : undefined)
       if (refusal !== undefined) return done(err(refusal))
       if (call.type === 'LIST_TASK_FILES') return list(sandbox, call.list_task_files, done, cx)
       const source = { state, wanted: { ...wanted, place: sandbox.place }, sandbox }
@@ -81,7 +83,17 @@ function serve(state: AgentState, order: Order, respond: Respond, cx: Context): 
   )
 }
 
-/** An operator may take the id of an ended framework, and must not get its files that way. */
+/** A login may take the id of another's ended framework, and must not get its files that way. */
+function refusalOfStranger(order: Order, { principal }: TaskSandbox): Failure | undefined {
+  const { login, is_anonymous, call } = order
+  if (login === undefined || login === principal) return undefined
+  if (principal === undefined && is_anonymous) return undefined
+  const task_id = requestIn(call).task_id.value
+  const message = `The login ${login} has not launched the task ${task_id}, so it cannot read its files as a framework. An operator can, with "meseta task logs".`
+  return { code: 'DENIED', message, details: { task_id } }
+}
+
+/** A framework must not be a way around the rules for an operator. */
 function refusalOfOperator(
   state: AgentState,
   login: string | undefined,

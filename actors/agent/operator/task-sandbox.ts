@@ -6,6 +6,7 @@ import { type Disk, DiskError } from '../../../src/runtime/index.ts'
 import { containerStatusOf } from '../../../src/sandbox/task.ts'
 import { nestedPaths } from '../../executor/index.ts'
 import { latestPath, type RunIds, runPaths } from '../disk/paths.ts'
+import { recordedPrincipal } from '../disk/principals.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, type AgentTask, agentId } from '../state.ts'
 
@@ -20,6 +21,8 @@ export interface TaskSandbox {
   /** The sandbox of its executor. No task can replace this directory. */
   readonly root: string
   readonly place: Required<TaskPlace>
+  /** Of the framework that has launched the task. */
+  readonly principal: string | undefined
 }
 
 /** Undefined if the task has ended, or if the id now belongs to a task in another container. */
@@ -55,7 +58,7 @@ export function sandboxSearch(
       if ((await disk.stat(each))?.kind !== 'directory') return undefined
     const container_id = nested ? { value: nested, parent: { value: run } } : { value: run }
     const place = { agent_id: { value: ids.agent }, executor_id: { value: executor }, container_id }
-    return { path, root, place }
+    return { path, root, place, principal: await recordedPrincipal(disk, root) }
   }
 }
 

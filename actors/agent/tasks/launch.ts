@@ -21,6 +21,7 @@ import { addExecutor, addTask, frameworkOf, moveExecutor, moveTask } from '../bo
 import { putExecutor, putFramework, putTask } from '../disk/checkpoints.ts'
 import { guardVolumes } from '../disk/close.ts'
 import { executorPath, idsOf, latestPath, runPaths } from '../disk/paths.ts'
+import { recordPrincipal } from '../disk/principals.ts'
 import type { AgentHandlers } from '../machine.ts'
 import { isLive } from '../phases.ts'
 import { whenWritten } from '../resources/operations.ts'
@@ -141,6 +142,7 @@ function checkpoint(
     if (isFirst) {
       if (disk.setMode) await disk.makeDirectory(executorPath(work_dir, ids), unlistedMode)
       await makeSandbox(disk, sandbox, latestPath(work_dir, ids))
+      await recordPrincipal(disk, sandbox, framework.info.principal)
       await disk.setMode?.(executorPath(work_dir, ids), closedMode)
     }
     // An executor that cannot run is refused at its start, with the reason.

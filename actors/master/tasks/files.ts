@@ -51,7 +51,9 @@ export function passTaskFileCall(
   const login = sender.caller ?? sender.speaker
   const needs_access = login !== undefined && !isIssuedFor(id, sender)
   const format = formatOf(raw.data)
-  const body = defined({ epoch: state.epoch, call, place, reply, format, login, needs_access })
+  const is_anonymous = framework !== undefined && framework.info.principal === undefined
+  const caller = { login, needs_access, is_anonymous }
+  const body = defined({ epoch: state.epoch, call, place, reply, format, ...caller })
   cx.ask(agent.pid, ServeTaskFile, body, { timeoutMs: CONFIRM_MS }, (outcome) => {
     if (outcome.ok || outcome.error.code === 'TIMEOUT') return
     // COMPAT(0.9.0): its agents do not know the message.

@@ -52,7 +52,7 @@ topic.scenario(
 
 topic.scenario(
   'a task has ended',
-  '`files.read` returns its output and its files, whole or in part, and `files.list` names them',
+  '`files.read` returns its output and its files, whole or in part, and `files.list` names them. An unknown option is a `TypeError`',
   async (sdk) => {
     const program = await sdk.framework(await plainCluster())
     const script = 'echo out; echo err >&2; mkdir d; printf 0123456789 >d/f; : >d/e; ln -s f d/l'
@@ -68,6 +68,8 @@ topic.scenario(
     assert.equal(described, ['e file 0', 'f file 10', 'l symlink 1'])
     for (const path of ['absent', 'd'])
       assert.is(await codeOf(read(program, 'one', path)), 'NOT_FOUND')
+    for (const wrong of [{ size: 2 }, { follow: true }])
+      assert.is(await read(program, 'one', 'd/f', wrong).catch(({ name }) => name), 'TypeError')
   },
 )
 
@@ -180,6 +182,25 @@ topic.scenario(
     const { id } = owner.events.find(({ event }) => event === 'subscribed')!
     const executor_id = { value: `../../${id}/executors/one` }
     assert.is(await codeOf(read(other, { ...status, executor_id })), 'INVALID_MESSAGE')
+  },
+)
+
+topic.scenario(
+  'another login takes over the id of an ended framework',
+  "the error for that one's tasks is `DENIED`",
+  async (sdk) => {
+    const cluster = await secureCluster()
+    const id = `inherited-${sdk.language}`
+    const admin = join(dirname(cluster.login.credentialsFile!), 'admin.creds')
+    const former = await sdk.framework(cluster, { id, env: { MESETA_NATS_CREDENTIALS: admin } })
+    const status = await finish(former, 'one', 'echo secret')
+    assert.is(await read(former, status), 'secret\n')
+    await former.do('framework.teardown')
+    await former.next('ended')
+    const heir = await sdk.framework(cluster, { id, javascript: { reuseId: true } })
+    assert.is(await codeOf(read(heir, status)), 'DENIED')
+    assert.is(await codeOf(heir.do('files.entries', { task: status, path: '.' })), 'DENIED')
+    assert.is(await read(heir, await finish(heir, 'two', 'echo own')), 'own\n')
   },
 )
 
