@@ -17,6 +17,8 @@ export interface Refusal {
 
 /** Room for the stream's id, and for the lengths of lists. */
 const RESERVE_BYTES = 256
+/** For one argument or variable of a process. */
+const PART_BYTES_MAX = 128 * 1024 - 1
 
 /** In plain JavaScript, an id may have any form. A status must still name the task. */
 export function idOf(task: unknown, field: 'task_id' | 'agent_id'): string {
@@ -39,7 +41,30 @@ export function refusalsOf(
 export function mistakeIn({ accept }: Accept, launch: Launch): string | undefined {
   const type = launch.task === undefined ? 'LAUNCH_GROUP' : 'LAUNCH'
   if (accept.operations?.[launch.operation]?.type !== type) return `operation.type: must be ${type}`
-  return launch.tasks.map(inputProblem).find(Boolean)
+  return launch.tasks.map((task) => inputProblem(task) ?? lengthProblem(task)).find(Boolean)
+}
+
+/** The agent would report only the exit status 126. */
+function lengthProblem(task: unknown): string | undefined {
+  const command = fieldOf(task, 'command') ?? fieldOf(task, 'executor', 'command')
+  for (const [what, text] of partsOf(command)) {
+    const bytes = typeof text === 'string' ? Buffer.byteLength(text) : 0
+    if (bytes > PART_BYTES_MAX)
+      return `${what} has ${bytes} bytes, but Linux allows ${PART_BYTES_MAX}. Pass a file in uris, or an input to an executor`
+  }
+  return undefined
+}
+
+function* partsOf(command: unknown): Generator<[what: string, text: unknown]> {
+  yield ['the command', fieldOf(command, 'value')]
+  const words = fieldOf(command, 'arguments')
+  if (Array.isArray(words)) for (const word of words) yield ['an argument', word]
+  const variables = fieldOf(command, 'environment', 'variables')
+  for (const each of Array.isArray(variables) ? variables : []) {
+    const [name, value] = [fieldOf(each, 'name'), fieldOf(each, 'value')]
+    if (typeof name === 'string' && typeof value === 'string')
+      yield [`the variable ${name}`, `${name}=${value}`]
+  }
 }
 
 /** Why the master would drop a call with this launch. */

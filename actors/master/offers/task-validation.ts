@@ -27,10 +27,10 @@ import { oncePerDocument } from '../books/interning.ts'
 import {
   checkProblem,
   containerProblem,
-  environmentProblem,
   healthCheckProblem,
   type Problem,
 } from './check-validation.ts'
+import { commandProblem } from './command-validation.ts'
 import { isSameExecutor } from './same-executor.ts'
 
 /** The context for checks of a task: its offers, agent and framework. */
@@ -133,7 +133,7 @@ function taskProblem(task: TaskInfo, context: LaunchContext, inGroup: boolean): 
     warningProblem(task) ??
     (check && checkProblem(check, 'check')) ??
     (health_check && healthCheckProblem(health_check, 'health_check')) ??
-    environmentProblem(task.command?.environment, 'command.environment') ??
+    commandProblem(task.command, task.container, 'command') ??
     containerProblem(task.container, 'container') ??
     limitsProblem(task, context, inGroup)
   )
@@ -212,7 +212,7 @@ function executorProblem(executor: ExecutorInfo, context: LaunchContext): Proble
     return `executor: differs from the running executor '${executor_id.value}' on the agent`
   }
   return (
-    environmentProblem(command?.environment, 'executor.command.environment') ??
+    commandProblem(command, container, 'executor.command') ??
     containerProblem(container, 'executor.container')
   )
 }

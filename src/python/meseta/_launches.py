@@ -9,6 +9,8 @@ from ._values import input_problem
 
 # Room for the ids of the framework and its stream, and for the lengths of lists.
 RESERVE_BYTES = 512
+# For one argument or variable of a process.
+PART_BYTES_MAX = 128 * 1024 - 1
 UNENCODABLE = (TypeError, ValueError, OverflowError)
 
 
@@ -88,9 +90,29 @@ def mistaken(accept: Document) -> list[Refusal]:
         kind = "LAUNCH_GROUP" if launch.task is None else "LAUNCH"
         if accept["operations"][launch.operation].get("type") != kind:
             refusals.append(Refusal(launch, f"operation.type: must be {kind}"))
-        elif problem := next(filter(None, map(input_problem, launch.tasks)), None):
+        elif problem := next(filter(None, map(_problem_of, launch.tasks)), None):
             refusals.append(Refusal(launch, problem))
     return refusals
+
+
+def _problem_of(task: Any) -> str | None:
+    return input_problem(task) or _length_problem(task)
+
+
+def _length_problem(task: Any) -> str | None:
+    """The agent would report only the exit status 126."""
+    command = _field(task, "command") or _field(task, "executor", "command")
+    parts = [("the command", _field(command, "value"))]
+    parts += (("an argument", word) for word in _list(command, "arguments"))
+    for each in _list(command, "environment", "variables"):
+        name = _field(each, "name")
+        parts.append((f"the variable {name}", f"{name}={_field(each, 'value')}"))
+    for what, text in parts:
+        size = len(text.encode(errors="replace")) if isinstance(text, str) else 0
+        if size > PART_BYTES_MAX:
+            advice = "Pass a file in uris, or an input to an executor"
+            return f"{what} has {size} bytes, but Linux allows {PART_BYTES_MAX}. {advice}"
+    return None
 
 
 def unsendable(accept: Document, bytes_max: int) -> Iterator[Refusal]:

@@ -199,6 +199,31 @@ topic.scenario(
 )
 
 topic.scenario(
+  'no agent could start a command: it is empty, has a NUL, a wrong name of a variable, or a part of 128 KiB',
+  'its task ends as `TASK_ERROR` with the cause',
+  async (sdk) => {
+    const program = await sdk.framework(await plainCluster())
+    const long = 'é'.repeat(65_536)
+    const withVariable = (name: string, value: string) => ({
+      value: 'true',
+      environment: { variables: [{ name, value }] },
+    })
+    const wrong: Array<[command: Fields, cause: string]> = [
+      [{ value: '' }, 'command.value: must not be empty'],
+      [{ shell: false, value: '', arguments: [] }, 'command.value: must not be empty'],
+      [{ value: 'echo \0' }, 'must not contain a NUL byte'],
+      [withVariable('A=B', ''), '"A=B" is not a variable name'],
+      [{ value: long }, 'the command has 131072 bytes'],
+      [{ shell: false, value: 'echo', arguments: ['echo', long] }, 'an argument has 131072 bytes'],
+      [withVariable('A', long), 'the variable A has 131074 bytes'],
+    ]
+    await accept(program, launchOf(...wrong.map(([command], at) => task(`t${at}`, { command }))))
+    for (const [at, [, cause]] of wrong.entries())
+      assert.match((await program.status(`t${at}`, 'TASK_ERROR')).message, cause)
+  },
+)
+
+topic.scenario(
   "a launch exceeds the broker's limit for a message",
   'the tasks that fit start. One that is too large by itself ends as `TASK_ERROR`, and the others are dropped, so launch them again',
   async (sdk) => {
