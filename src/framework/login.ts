@@ -1,6 +1,6 @@
 /** What the login of a framework decides: its id, its principal, and in a task also its role. */
 import { subjects } from '../../protocol/subjects.ts'
-import { frameworkVariables } from '../../protocol/task-logins.ts'
+import { frameworkVariables, taskOfPrincipal } from '../../protocol/task-logins.ts'
 import { loginTags } from '../../protocol/teams.ts'
 import { ownerLabel } from '../../protocol/usage.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
@@ -32,9 +32,15 @@ export async function underLogin(
   }
   const env = ports.host.env()
   const framework = inTask(options.framework, env)
-  if (framework.id !== undefined) return { ...options, framework }
+  const [own, allowed] = [framework.id?.value, env[frameworkVariables.id]]
+  // The broker would drop its calls without a word, which looks like a missing master.
+  if (own && allowed && own !== allowed && taskOfPrincipal(login?.name)) {
+    const message = `the login is only for the framework ${allowed}, not for ${own}: leave out framework.id. The login's id stays the same after a restart`
+    throw new CallError('DENIED', message, '')
+  }
+  if (own !== undefined) return { ...options, framework }
   const fixed = async () => (login && !(await mayChooseId(ports, cluster)) ? login.name : undefined)
-  const id = env[frameworkVariables.id] || (await fixed())
+  const id = allowed || (await fixed())
   if (id === undefined) return { ...options, framework }
   return { reuseId: true, ...options, framework: { ...framework, id: { value: id } } }
 }

@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import os
 import uuid
 from typing import Literal, NamedTuple
 
@@ -76,6 +77,12 @@ class Broker:
             advice = 'start it with "meseta framework run NAME -- COMMAND"'
             raise MesetaError("DENIED", f"{problem}: {advice}")
         self.framework_id = self.framework_id or await self._choose_id(client)
+        allowed = os.environ.get("MESETA_FRAMEWORK_ID") or self.framework_id
+        # The broker would drop its calls without a word, which looks like a missing master.
+        if allowed != self.framework_id and self._login.token.get("name", "").startswith("task:"):
+            problem = f"the login is only for the framework {allowed}, not for {self.framework_id}"
+            advice = "leave out framework_id. The login's id stays the same after a restart"
+            raise MesetaError("DENIED", f"{problem}: {advice}")
         self._inbox = client.inbox
         self._call_subject = self._subject(self.framework_id, "call")
         await client.subscribe(f"{self._inbox}.*", cb=self._on_answer)

@@ -138,6 +138,20 @@ topic.scenario(
 )
 
 topic.scenario(
+  'the login is that of a service or of `meseta framework run`, and the program gives another id',
+  "the error `DENIED` names the login's id",
+  async (sdk) => {
+    const text = await altered({ name: 'task:lab:ann' })
+    const credentials = fileWith(text.replace(/-----BEGIN CERTIFICATE.*/s, ''))
+    const id = `issued-${sdk.language}`
+    const { servers } = await plainCluster()
+    const start = { servers, credentials, env: { MESETA_FRAMEWORK_ID: id } }
+    const cause = new RegExp(`only for the framework ${id}, not for mine`)
+    await fails(sdk, { ...start, id: 'mine' }, cause, 'DENIED')
+  },
+)
+
+topic.scenario(
   'the login may not call the master, or is for another cluster',
   'the framework ends with `DENIED`',
   async (sdk) => {
@@ -153,7 +167,7 @@ topic.scenario(
 
 topic.scenario(
   'the program runs as a service, or under `meseta framework run`',
-  'its id and its role come from the environment, unless it gives its own',
+  'its id and its role come from the environment, unless it gives its own and its login allows that',
   async (sdk) => {
     const { natsUrl, client } = await plainCluster()
     const [id, own] = [`from-${sdk.language}`, `own-${sdk.language}`]
