@@ -16,6 +16,9 @@ import { type Command, type TaskOptions, taskOf } from './task-info.ts'
 
 export type { PortRequest, Request, VolumeRequest } from './needs.ts'
 
+const EXECUTOR_ADVICE =
+  '. The executor needs room too: ask fits(need, { executor }), or name it in the need'
+
 const NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const
 type Name = (typeof NAMES)[number]
 
@@ -106,15 +109,16 @@ export class Room {
     return copy
   }
 
-  /** Whether the rest has room for a task, on an agent that suits it. @throws TypeError for a wrong need */
-  fits(need: Need): boolean {
+  /** Whether the rest has room for a task and its executor, on an agent that suits it. @throws TypeError for a wrong need */
+  fits(need: Need, options?: Pick<Need, 'executor'>): boolean {
     checkNeed(need)
-    return this.lacks(need).length === 0
+    return this.lacks(need, options).length === 0
   }
 
   /** Names of missing or insufficient resources, and of attributes that do not match. Empty: it fits. */
-  lacks(need: Need): string[] {
-    const request = need.executor && !this.#runs(need.executor) ? withExecutor(need) : need
+  lacks(need: Need, options?: Pick<Need, 'executor'>): string[] {
+    const executor = options?.executor ?? need.executor
+    const request = executor && !this.#runs(executor) ? withExecutor({ ...need, executor }) : need
     // Called for every offer and task, where most of the time is spent.
     const missing = mismatches(this.#offer, request)
     for (const name of NAMES)
@@ -185,7 +189,7 @@ export class Room {
       throw new TypeError('a task needs either a command or an executor')
     const need = executor instanceof Executor ? { ...given, executor } : given
     if (!this.fits(need)) {
-      const advice = need.executor === given.executor ? '' : '. Name the executor in the need'
+      const advice = need.executor === given.executor ? '' : EXECUTOR_ADVICE
       throw new RangeError(
         `the need does not fit into the offer of ${this.#offer.hostname}, which lacks ${this.lacks(need).join(', ')}${advice}`,
       )

@@ -16,6 +16,9 @@ from ._values import encode_input
 
 RANGE_OFFERS_MAX = 1000
 DECLINE_PARTS_MAX = 5000
+EXECUTOR_ADVICE = (
+    ". The executor needs room too: ask fits(need, executor=executor), or name it in the need"
+)
 SERVICE_INSTANCE = re.compile(r".+-\d+-[0-9a-f]{8}")
 
 
@@ -62,14 +65,16 @@ class Offer:
             return sum(1 for _ in self._rest.free_ports())
         return _total(self._rest.own[name]) / 1000
 
-    def fits(self, need: Need) -> bool:
-        """Whether the rest has room for a task, on an agent that suits it."""
-        return not self.lacks(need)
+    def fits(self, need: Need, *, executor: Executor | None = None) -> bool:
+        """Whether the rest has room for a task and its executor, on an agent that suits it."""
+        return not self.lacks(need, executor=executor)
 
-    def lacks(self, need: Need) -> list[str]:
+    def lacks(self, need: Need, *, executor: Executor | None = None) -> list[str]:
         """The names of missing or insufficient resources, and of attributes that do not match."""
         if not isinstance(need, Need):
             raise TypeError(f"expected a Need, not {need!r}")
+        if executor is not None and executor != need.executor:
+            need = replace(need, executor=executor)
         if need.executor and not self._runs(need.executor):
             need = with_executor(need)
         rest, missing = self._rest, self._mismatches(need)
@@ -126,9 +131,8 @@ class Offer:
             fields |= encode_input(input, fields.get("labels"))
             fields["executor"] = executor
         if isinstance(executor, Executor):
-            whole = need if need.executor == executor else replace(need, executor=executor)
-            if missing := self.lacks(whole):
-                advice = "" if whole is need else ". Name the executor in the need"
+            if missing := self.lacks(need, executor=executor):
+                advice = "" if need.executor == executor else EXECUTOR_ADVICE
                 raise ValueError(f"{self._misfit(missing)}{advice}")
             fields["executor"] = self._executor_info(executor)
             resources = self._take(need)

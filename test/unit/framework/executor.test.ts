@@ -39,7 +39,7 @@ test('a task needs room for its executor, unless that runs on the agent', () => 
   })
   assert.throws(
     () => new Room(offerOf(10)).task({ cpus: 1, mem: 10 }, { executor }),
-    /Name the executor in the need/,
+    /The executor needs room too: ask fits/,
   )
 })
 
