@@ -1,5 +1,6 @@
 """Write frameworks for Meseta. The manual's page docs/develop/python.md explains how."""
 
+from . import _interpreter  # noqa: F401
 from ._calls import TaskKilled
 from ._driver import Driver, Scheduler
 from ._executor import Executor
