@@ -28,6 +28,10 @@ export interface ExecutorOptions extends CommandOptions {
 /** The program travels in a variable, and Linux allows 128 KiB for one. */
 const PROGRAM_BYTES_MAX = 100_000
 const KEEP_LINKS = '--preserve-symlinks --preserve-symlinks-main'
+/** Node looks for packages only above the program, which is in the sandbox. */
+const LINK_IMAGE_MODULES = `for each in "$first" /usr/local/lib /usr/lib; do
+  [ -e node_modules ] || [ ! -e "$each/node_modules/meseta" ] || ln -s "$each/node_modules" .
+done`
 /** The most that the copies of an executor may add to one launch. */
 const COPIES_BYTES_MAX = 256 * 1024
 
@@ -104,7 +108,7 @@ function startOf(file: string, command: Command | undefined, container?: Contain
   const path = `$here/${quoted(file)}`
   const lines = [
     // An image may start elsewhere. Without one, the folders above may be closed to the user.
-    'here=. links=',
+    'here=. links= first=$PWD',
     `cd "$MESOS_SANDBOX" 2>/dev/null || here=/proc/self/cwd links='${KEEP_LINKS}'`,
     `printf %s "$MESETA_EXECUTOR_PROGRAM" > ${path} || exit`,
     'unset MESETA_EXECUTOR_PROGRAM',
@@ -118,7 +122,8 @@ function startOf(file: string, command: Command | undefined, container?: Contain
   } else if (/\.[cm]?[jt]s$/.test(file)) {
     usual = hasImage ? `exec node ${path}` : `exec "$MESETA_EXECUTOR_NODE" $links ${path}`
     const link = 'ln -s "$MESETA_EXECUTOR_PACKAGE" node_modules/meseta'
-    if (!hasImage) lines.push('mkdir -p node_modules', `[ -e node_modules/meseta ] || ${link}`)
+    if (hasImage) lines.push(LINK_IMAGE_MODULES)
+    else lines.push('mkdir -p node_modules', `[ -e node_modules/meseta ] || ${link}`)
   }
   const own = typeof command === 'object' ? `exec ${command.map(quoted).join(' ')}` : command
   const start = own ?? usual

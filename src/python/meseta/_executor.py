@@ -18,6 +18,10 @@ from ._task_info import Command, Uri, command_of
 # The program travels in a variable, and Linux allows 128 KiB for one.
 PROGRAM_BYTES_MAX = 100_000
 KEEP_LINKS = "--preserve-symlinks --preserve-symlinks-main"
+# Node looks for packages only above the program, which is in the sandbox.
+LINK_IMAGE_MODULES = """for each in "$first" /usr/local/lib /usr/lib; do
+  [ -e node_modules ] || [ ! -e "$each/node_modules/meseta" ] || ln -s "$each/node_modules" .
+done"""
 # The most that the copies of an executor may add to one launch.
 COPIES_BYTES_MAX = 256 * 1024
 
@@ -114,7 +118,7 @@ def _start_of(file: str, command: Command | None, container: Document) -> str:
     path = f"$here/{shlex.quote(file)}"
     lines = [
         # An image may start elsewhere. Without one, the folders above may be closed to the user.
-        "here=. links=",
+        "here=. links= first=$PWD",
         f'cd "$MESOS_SANDBOX" 2>/dev/null || here=/proc/self/cwd links="{KEEP_LINKS}"',
         f'printf %s "$MESETA_EXECUTOR_PROGRAM" > {path} || exit',
         "unset MESETA_EXECUTOR_PROGRAM",
@@ -132,7 +136,9 @@ def _start_of(file: str, command: Command | None, container: Document) -> str:
             )
     elif re.search(r"\.[cm]?[jt]s$", file):
         usual = f"exec node {path}" if has_image else f'exec "$MESETA_EXECUTOR_NODE" $links {path}'
-        if not has_image:
+        if has_image:
+            lines.append(LINK_IMAGE_MODULES)
+        else:
             link = 'ln -s "$MESETA_EXECUTOR_PACKAGE" node_modules/meseta'
             lines += ["mkdir -p node_modules", f"[ -e node_modules/meseta ] || {link}"]
     if command is not None and not isinstance(command, str):
