@@ -2,10 +2,12 @@
 import { readFileSync, writeSync } from 'node:fs'
 import { parentPort, Worker, workerData } from 'node:worker_threads'
 
-/** The other thread. An error in a child thread ends the process. */
+/** The other thread. */
 export interface Thread<Sent, Received> {
   postMessage(message: Sent): void
   on(event: 'message', listener: (message: Received) => void): unknown
+  /** A child thread has crashed. */
+  on(event: 'error', listener: (error: unknown) => void): unknown
 }
 
 export function startThread<Sent, Received>(file: string, data: unknown): Thread<Sent, Received> {

@@ -31,7 +31,7 @@ export interface Start {
 
 /** From the session to the main thread. */
 export type Order =
-  | { readonly type: 'subscribed' }
+  | { readonly type: 'subscribed'; readonly dataBytesMax: number }
   | {
       readonly type: 'launch'
       readonly run: number

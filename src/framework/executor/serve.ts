@@ -1,12 +1,16 @@
 /** What the author of an executor calls. It runs the author's functions on the main thread. */
 import { inspect } from 'node:util'
+import { excessText } from '../../../protocol/sizes.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
 import { startThread, takeVariable } from '../../adapters/system/own-process.ts'
 import { installedFile } from '../../installed.ts'
 import { type Order, type Outcome, type Report, type Start, takeClaim } from './orders.ts'
 import { decodeValue, encodeValue } from './values.ts'
 
-/** Sends bytes, or a text in UTF-8, to the scheduler, at most once. */
+/**
+ * Sends bytes, or a text in UTF-8, to the scheduler, at most once.
+ * @throws RangeError for more than half of the broker's limit
+ */
 export type SendMessage = (data: Uint8Array | string) => void
 
 /** A task, as the function of its executor gets it. */
@@ -50,7 +54,13 @@ export function serveTasks<Input = unknown>(
   const file = installedFile('src/framework/executor/session-main')
   const session = startThread<Report, Order>(file, { calls, idleSeconds } satisfies Start)
   const report = (news: Report) => session.postMessage(news)
-  const send: SendMessage = (data) => report({ type: 'message', data: bytesOf(data) })
+  let dataBytesMax = 0
+  const send: SendMessage = (given) => {
+    const data = bytesOf(given)
+    if (data.length > dataBytesMax)
+      throw new RangeError(`the message has ${excessText(data.length, dataBytesMax)}`)
+    report({ type: 'message', data })
+  }
   const running = new Map<number, AbortController>()
   const subscribed = Promise.withResolvers<void>()
   const ready = subscribed.promise.then(setup).catch((error: unknown) => {
@@ -74,9 +84,26 @@ export function serveTasks<Input = unknown>(
   session.on('message', (order: Order) => {
     if (order.type === 'launch') void ready.then(() => start(order))
     else if (order.type === 'kill') running.get(order.run)?.abort()
-    else if (order.type === 'subscribed') subscribed.resolve()
-    else if (order.type === 'exit') process.exit(order.code)
+    else if (order.type === 'subscribed') {
+      dataBytesMax = order.dataBytesMax
+      subscribed.resolve()
+    } else if (order.type === 'exit') process.exit(order.code)
     else ready.then(() => onMessage?.(order.data, send)).catch(console.error)
+  })
+  session.on('error', (error) => {
+    console.error(error)
+    process.exit(1)
+  })
+  // One task's forgotten promise must not fail its neighbours.
+  process.on('unhandledRejection', (error) => console.error('Unhandled rejection:', error))
+  // This one may have left any function half done, so all fail, unless the author handles it.
+  process.on('uncaughtException', (error) => {
+    if (process.listenerCount('uncaughtException') > 1) return
+    console.error(error)
+    report({
+      type: 'failed',
+      message: `the executor has an uncaught exception: ${describe(error)}`,
+    })
   })
   process.on('SIGTERM', () => report({ type: 'stop' }))
   return new Promise(() => {})

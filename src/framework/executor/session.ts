@@ -51,7 +51,7 @@ export class Session {
   #launches = 0
   #lastEndMs: number
   #askedToLeaveMs = Number.NEGATIVE_INFINITY
-  /** Why every task fails, after the author's setup has. */
+  /** Why every task fails, after the author's setup or an uncaught exception. */
   #failure: Outcome | undefined
   #phase:
     | { readonly is: 'serving' | 'exited' }
@@ -68,7 +68,7 @@ export class Session {
     if (event.type === 'SUBSCRIBED') {
       const { capabilities = [] } = event.subscribed.framework_info
       this.#capabilities = capabilities.map(({ type }) => type)
-      this.#ports.order({ type: 'subscribed' })
+      this.#ports.order({ type: 'subscribed', dataBytesMax: this.#dataBytesMax })
     } else if (event.type === 'KILL') {
       const run = this.#byTask.get(event.kill.task_id.value)
       const outcome = { state: 'TASK_KILLED', message: 'the task was killed' } as const
@@ -85,9 +85,7 @@ export class Session {
     else if (report.type === 'ended') this.#ended(report.run, report.outcome)
     else if (report.type === 'failed') this.#fail(report.message)
     else if (report.type === 'stop') this.#stop(0)
-    else if (report.data.length <= this.#dataBytesMax) this.link.message(report.data)
-    else
-      this.#ports.warn(`dropped a message of ${excessText(report.data.length, this.#dataBytesMax)}`)
+    else this.link.message(report.data)
   }
 
   /** Call it several times a second. */

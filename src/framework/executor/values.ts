@@ -11,6 +11,13 @@ export interface Encoded {
 }
 
 const BYTES = { key: 'meseta.data', value: 'bytes' } as const
+const PLAIN_KINDS: ReadonlySet<string> = new Set(['Object', 'Array', 'Null'])
+const LONG_INTEGER = /(?<![\d.])\d{16}/
+/** Python reads no longer integers. */
+const DIGITS_MAX = 4300
+const INTEGER_LIMIT = 10n ** BigInt(DIGITS_MAX)
+/** TypeScript's library lacks this function. */
+const json = JSON as JSON & { rawJSON(text: string): unknown }
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true })
 
@@ -46,7 +53,9 @@ export function decodeValue({ data, labels }: Encoded): unknown {
   )
   if (data === undefined || isBytes) return data
   try {
-    return JSON.parse(decoder.decode(data))
+    const text = decoder.decode(data)
+    // A reviver makes parsing several times slower.
+    return JSON.parse(text, LONG_INTEGER.test(text) ? withBigints : undefined)
   } catch {
     return data
   }
@@ -62,15 +71,40 @@ export function resultOf<Result = unknown>(status: Encoded | undefined): Result 
 }
 
 function exact(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  // A Buffer has already turned itself into an object.
-  if (this[key] instanceof Uint8Array) throw new TypeError('JSON cannot hold bytes')
-  if (typeof value === 'number' && !Number.isFinite(value))
-    throw new TypeError(`JSON cannot hold ${value}`)
-  if (typeof value === 'function' || typeof value === 'symbol' || typeof value === 'bigint')
+  // A Buffer or a Date has already turned itself into something else.
+  const own = this[key]
+  if (own instanceof Uint8Array) throw new TypeError('JSON cannot hold bytes')
+  if (ArrayBuffer.isView(own) && Symbol.iterator in own) return [...(own as Float64Array)]
+  for (const each of [own, value]) {
+    const kind = typeof each === 'object' ? kindOf(each) : 'Object'
+    if (!PLAIN_KINDS.has(kind)) throw new TypeError(`JSON cannot hold a ${kind}`)
+  }
+  if (typeof value === 'function' || typeof value === 'symbol')
     throw new TypeError(`JSON cannot hold a ${typeof value}`)
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
-  if (ArrayBuffer.isView(value) && Symbol.iterator in value) return [...(value as Float64Array)]
-  const kind = Object.prototype.toString.call(value).slice('[object '.length, -1)
-  if (kind !== 'Object') throw new TypeError(`JSON cannot hold a ${kind}`)
-  return value
+  if (value === undefined && Array.isArray(this))
+    throw new TypeError('JSON cannot hold undefined in an array')
+  if (typeof value === 'number') return exactNumber(value)
+  if (typeof value !== 'bigint') return value
+  if (value > -INTEGER_LIMIT && value < INTEGER_LIMIT) return json.rawJSON(String(value))
+  throw new TypeError(`JSON cannot hold an integer of more than ${DIGITS_MAX} digits`)
+}
+
+function kindOf(value: object | null): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1)
+}
+
+function exactNumber(value: number): unknown {
+  if (!Number.isFinite(value)) throw new TypeError(`JSON cannot hold ${value}`)
+  if (Object.is(value, -0)) return json.rawJSON('-0.0')
+  // In plain digits, it would be read as an exact integer, and another one.
+  return Math.abs(value) > Number.MAX_SAFE_INTEGER ? json.rawJSON(value.toExponential()) : value
+}
+
+function withBigints(
+  _: string,
+  value: unknown,
+  { source = '' }: { source?: string } = {},
+): unknown {
+  const isRounded = typeof value === 'number' && !Number.isSafeInteger(value)
+  return isRounded && /^-?\d+$/.test(source) ? BigInt(source) : value
 }

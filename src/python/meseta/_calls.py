@@ -11,7 +11,7 @@ import inspect
 import queue
 import signal
 import threading
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
 # Its default is to be ignored, and hardly any program uses it.
@@ -48,7 +48,7 @@ class Call:
     def start(self) -> None:
         function = self._function
         if any(map(inspect.iscoroutinefunction, (function, type(function).__call__))):
-            _shared_loop().call_soon_threadsafe(self._create_task)
+            _shared_loop().call_soon_threadsafe(self._create_task, self._await())
         else:
             _threads.run(self._call)
 
@@ -58,12 +58,11 @@ class Call:
 
     def kill(self) -> None:
         """Cancels a coroutine, and raises TaskKilled in a plain function. Call it once."""
-        if self._task is not None:
-            self._task.get_loop().call_soon_threadsafe(self._task.cancel)
-            return
         with self._lock:
             self._is_killed = True
-            if self._thread is not None:
+            if self._task is not None:
+                self._task.get_loop().call_soon_threadsafe(self._task.cancel)
+            elif self._thread is not None:
                 _raise_in(self._thread, TaskKilled)
         self.wake()
 
@@ -74,8 +73,12 @@ class Call:
                 signal.pthread_kill(self._thread, WAKE_SIGNAL)
             self._lock.release()
 
-    def _create_task(self) -> None:
-        self._task = asyncio.create_task(self._await())
+    def _create_task(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        with self._lock:
+            self._task = asyncio.create_task(coroutine)
+            # After its first step, so that it reports its end.
+            if self._is_killed:
+                self._task.get_loop().call_soon(self._task.cancel)
         _tasks.add(self._task)
         self._task.add_done_callback(_tasks.discard)
 
@@ -83,8 +86,11 @@ class Call:
         if not self._claim.acquire(blocking=False):
             return
         self._on_start()
+        await self._finish(lambda: self._function(*self._arguments))
+
+    async def _finish(self, begin: Callable[[], Awaitable[Any]]) -> None:
         try:
-            value = await self._function(*self._arguments)
+            value = await begin()
         except BaseException as error:
             self._on_end(None, error)
         else:
@@ -111,7 +117,11 @@ class Call:
             self._thread = None
             self._on_end(None, error)
         else:
-            self._on_end(value, None)
+            # Such as that of a lambda around an async def.
+            if inspect.iscoroutine(value):
+                _shared_loop().call_soon_threadsafe(self._create_task, self._finish(lambda: value))
+            else:
+                self._on_end(value, None)
 
 
 def _raise_in(thread: int, kind: type[BaseException] | None) -> None:

@@ -112,15 +112,9 @@ class ExecutorSession:
         if run in self._abandoned:
             self._abandoned.remove(run)
             return
-        if excess := self._excess(outcome.get("data", b"")):
+        if excess := self.excess(outcome.get("data", b"")):
             outcome = {"state": "TASK_FAILED", "message": f"the result has {excess}"}
         self._end(run, run.ending or outcome)
-
-    def on_message(self, data: bytes) -> None:
-        if excess := self._excess(data):
-            log.warning("dropped a message of %s", excess)
-        else:
-            self._link.message(data)
 
     def on_failed(self, message: str) -> None:
         self._failure = {"state": "TASK_FAILED", "message": _clipped(message)}
@@ -152,7 +146,7 @@ class ExecutorSession:
             self._leave_if_idle(now)
         self._exit_if_done()
 
-    def _excess(self, data: bytes) -> str | None:
+    def excess(self, data: bytes) -> str | None:
         limit = self._limits.data_bytes
         return f"{len(data)} bytes; the limit is {limit}" if len(data) > limit else None
 

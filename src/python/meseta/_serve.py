@@ -2,10 +2,12 @@
 
 import asyncio
 import contextlib
+import io
 import math
 import os
 import re
 import signal
+import sys
 import threading
 import time
 import traceback
@@ -13,7 +15,7 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, NoReturn
+from typing import Any
 
 from nats.aio.msg import Msg
 
@@ -36,7 +38,10 @@ MOVE_SECONDS = PATIENCE_SECONDS + 3
 UNIT_SECONDS = {"ms": 0.001, "secs": 1, "mins": 60}
 
 type SendMessage = Callable[[bytes | str], None]
-"""Sends bytes, or a text in UTF-8, to the scheduler, at most once. Any thread may call it."""
+"""Sends bytes, or a text in UTF-8, to the scheduler, at most once. Any thread may call it.
+
+Raises ValueError for more than half of the broker's limit.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +62,7 @@ def serve_tasks(
     setup: Callable[[], Any] | None = None,
     on_message: Callable[[bytes, SendMessage], Any] | None = None,
     idle_seconds: float = 60,
-) -> NoReturn:
+) -> None:
     """Makes this program an executor: calls `run` for each task, and exits when it is shut down.
 
     The function's value is the task's result, and its exception fails the task. `setup` runs once
@@ -68,10 +73,16 @@ def serve_tasks(
         raise TypeError(f"expected a function, not {run!r}")
     if not isinstance(idle_seconds, int | float) or not 0 <= idle_seconds <= math.inf:
         raise ValueError(f"idle_seconds must be a number from 0 up, not {idle_seconds!r}")
+    # A child of multiprocessing runs the program again under this name, to get its functions.
+    if getattr(sys.modules.get("__mp_main__"), "__name__", None) == "__mp_main__":
+        return
     if not os.environ.get("MESETA_EXECUTOR_CALL"):
         raise RuntimeError(
             "only an agent can start an executor: name it in a task of your framework"
         )
+    # The output is a file, so Python would keep it back until the executor exits.
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)
 
     async def main() -> int:
         return await _Server(run, setup, on_message, idle_seconds).serve()
@@ -96,7 +107,7 @@ class _Server:
     ) -> None:
         self._run, self._setup, self._on_message = run, setup, on_message
         env = os.environ
-        # multiprocessing runs this program again in a child, which must not take the same tasks.
+        # A child that runs this program again must not take the same tasks.
         self._call_subject = env.pop("MESETA_EXECUTOR_CALL")
         self._event_subject = env["MESETA_EXECUTOR_EVENT"]
         self._connection = Connection(Login(None, None), "executor", self._on_open)
@@ -224,9 +235,10 @@ class _Server:
     def _send(self, data: bytes | str) -> None:
         if not isinstance(data, bytes | bytearray | memoryview | str):
             raise TypeError(f"a message must be bytes or a text, not {data!r}")
-        self._report(
-            self._session.on_message, data.encode() if isinstance(data, str) else bytes(data)
-        )
+        message = data.encode() if isinstance(data, str) else bytes(data)
+        if excess := self._session.excess(message):
+            raise ValueError(f"the message has {excess}")
+        self._report(self._link.message, message)
 
     def _on_set_up(self, _: Any, error: BaseException | None) -> None:
         if error is not None:
@@ -244,6 +256,9 @@ class _Server:
             self._on_end(run, _outcome(None, error))
 
     def _on_end(self, run: Run, outcome: Document) -> None:
+        # The scheduler may read the output as soon as it has the status.
+        with contextlib.suppress(OSError, ValueError):
+            sys.stdout.flush()
         self._killed.discard(self._calls.pop(run))
         self._session.on_ended(run, outcome)
 

@@ -10,6 +10,7 @@ from typing import Any
 from ._messages import Document
 
 BYTES = {"key": "meseta.data", "value": "bytes"}
+SCALARS = frozenset({str, int, float, bool, type(None)})
 
 
 def encode_value(value: Any, labels: Document | None = None) -> Document:
@@ -23,7 +24,9 @@ def encode_value(value: Any, labels: Document | None = None) -> Document:
         others = (labels or {}).get("labels", ())
         return {"data": bytes(value), "labels": {"labels": [*others, BYTES]}}
     try:
-        return {"data": _encoder.encode(value).encode()}
+        text = _encoder.encode(value)
+        _check_keys(value)
+        return {"data": text.encode()}
     except (ValueError, RecursionError) as error:
         raise TypeError(str(error)) from None
 
@@ -52,14 +55,29 @@ def decode_value(document: Document) -> Any:
         return data
 
 
+def _check_keys(value: Any) -> Any:
+    """The encoder would turn numbers and None into texts. Returns the value."""
+    items = value if isinstance(value, list | tuple) else ()
+    if isinstance(value, dict):
+        for key in value:
+            if not isinstance(key, str):
+                raise TypeError(f"JSON cannot hold the key {key!r}, which is not a text")
+        items = list(value.values())
+    # Long lists of numbers are common, and this passes them without a loop in Python.
+    if not SCALARS.issuperset(map(type, items)):
+        for item in items:
+            _check_keys(item)
+    return value
+
+
 def _plain(value: Any) -> Any:
     if isinstance(value, bytes | bytearray | memoryview):
         raise TypeError("JSON cannot hold bytes")
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return dataclasses.asdict(value)
+        return _check_keys(dataclasses.asdict(value))
     # The arrays and numbers of NumPy, PyTorch and others.
     if hasattr(value, "tolist"):
-        return value.tolist()
+        return _check_keys(value.tolist())
     raise TypeError(f"JSON cannot hold a {type(value).__name__}")
 
 

@@ -2,10 +2,13 @@
 
 import asyncio
 import contextlib
+import datetime
 import itertools
 import math
 import os
+import threading
 import time
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 import meseta
@@ -36,12 +39,36 @@ def block(task):
     return "released"
 
 
+def stray(task):
+    thread = threading.Thread(target=explode)
+    thread.start()
+    thread.join()
+
+
+def square(number):
+    return number * number
+
+
+def fork(task):
+    with ProcessPoolExecutor(1) as pool:
+        return pool.submit(square, 7).result()
+
+
 ACTIONS = {
     "count": lambda task: {"count": next(numbers), "pid": os.getpid()},
     "throw": explode,
     "large": lambda task: bytes(5_000_000),
     "set": lambda task: set(),
     "nan": lambda task: [math.nan],
+    "date": lambda task: {"at": datetime.date(1970, 1, 1)},
+    "changed": lambda task: [{"counts": {1: 2}}],
+    "endless": lambda task: 10**4300,
+    "shout": lambda task: task.send(bytes(5_000_000)),
+    "print": lambda task: print("a line\nand a half", end=""),
+    "stray": stray,
+    "fork": fork,
+    "later": lambda task: asyncio.sleep(0, "done"),
+    "much later": lambda task: asyncio.sleep(600),
     "wait": wait,
     "ignore": ignore,
     "block": block,

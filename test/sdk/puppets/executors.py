@@ -4,7 +4,8 @@ from framework import offer_for
 
 import meseta
 
-INPUTS = {"bytes": b"1", "set": set()}
+NUMBERS = [2**53 + 1, -(2**70) - 1, 2**53 - 1, 2.0**60, -0.0, "12345678901234567890"]
+INPUTS = {"bytes": b"1", "set": set(), "numbers": NUMBERS}
 
 
 def define(puppet, **options):
@@ -13,6 +14,8 @@ def define(puppet, **options):
 
     def on_update(driver, status):
         result = {"result": status.result, "isBytes": isinstance(status.result, bytes)}
+        if status.task_id == "numbers":
+            result = {"isExact": repr(status.result) == repr(NUMBERS)}
         puppet.emit("update", **status.document, task=status.task_id, **result)
 
     def on_event(driver, event):
@@ -46,6 +49,20 @@ async def launch(puppet, *, tasks):
     ]
     puppet.driver.launch(offer, infos, refuse_seconds=0)
     return before - offer.left("mem")
+
+
+async def crowd(puppet):
+    """Asks for all memory of an offer, which leaves none for the executor."""
+    executor = puppet.executor
+    offer = await offer_for(puppet, meseta.Need(cpus=0.01, mem=16))
+    need = meseta.Need(cpus=0.01, mem=offer.left("mem"))
+    answers = [offer.fits(need), offer.fits(need, executor=executor)]
+    try:
+        offer.task(need, executor=executor)
+    except ValueError as error:
+        answers += [offer.lacks(need, executor=executor), str(error)]
+    puppet.driver.decline(offer, refuse_seconds=0)
+    return answers
 
 
 def message(puppet, *, agent, text):

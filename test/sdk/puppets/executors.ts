@@ -1,9 +1,18 @@
 /** The scheduler's side of the scenarios for executors. `executors.py` is its twin. */
+import { isDeepStrictEqual } from 'node:util'
 import { Executor, type ExecutorOptions, Room, resultOf } from '../../../src/framework/index.ts'
 import type { Fields } from '../program.ts'
 import { offerFor } from './framework.ts'
 import type { Puppet } from './puppet.ts'
 
+const numbers = [
+  2n ** 53n + 1n,
+  -(2n ** 70n) - 1n,
+  2 ** 53 - 1,
+  2 ** 60,
+  -0,
+  '12345678901234567890',
+]
 const executors = new WeakMap<Puppet, Executor>()
 
 /** Before the framework starts. Returns the executor's id. */
@@ -12,7 +21,10 @@ export function define(puppet: Puppet, options: ExecutorOptions): string {
   puppet.callbacks.update = (status) => {
     const result = resultOf(status) ?? null
     const isBytes = result instanceof Uint8Array
-    puppet.emit('update', { ...status, task: status.task_id.value, result, isBytes })
+    const task = status.task_id.value
+    const seen =
+      task === 'numbers' ? { isExact: isDeepStrictEqual(result, numbers) } : { result, isBytes }
+    puppet.emit('update', { ...status, task, ...seen })
   }
   puppet.callbacks.message = ({ data }) => puppet.emit('message', { data })
   puppet.callbacks.failure = ({ executorId, status }) =>
@@ -20,7 +32,7 @@ export function define(puppet: Puppet, options: ExecutorOptions): string {
   return executors.get(puppet)!.id
 }
 
-const inputs: Fields = { bytes: new Uint8Array([0x31]), set: new Set() }
+const inputs: Fields = { bytes: new Uint8Array([0x31]), set: new Set(), numbers }
 
 /** Launches the tasks on one offer. Returns how much memory they have taken of it. */
 export async function launch(puppet: Puppet, { tasks }: { tasks: Fields[] }): Promise<number> {
@@ -40,6 +52,22 @@ export async function launch(puppet: Puppet, { tasks }: { tasks: Fields[] }): Pr
   )
   puppet.connected.driver.launch([offer], infos, { refuse_seconds: 0 })
   return before - room.left('mem')
+}
+
+/** Asks for all memory of an offer, which leaves none for the executor. */
+export async function crowd(puppet: Puppet): Promise<unknown[]> {
+  const executor = executors.get(puppet)!
+  const offer = await offerFor(puppet, { cpus: 0.01, mem: 16 })
+  const room = new Room(offer)
+  const need = { cpus: 0.01, mem: room.left('mem') }
+  const answers: unknown[] = [room.fits(need), room.fits(need, { executor })]
+  try {
+    room.task(need, { executor })
+  } catch (error) {
+    answers.push(room.lacks(need, { executor }), (error as Error).message)
+  }
+  puppet.connected.driver.decline([offer], { refuse_seconds: 0 })
+  return answers
 }
 
 export function message(puppet: Puppet, { agent, text }: Fields): void {

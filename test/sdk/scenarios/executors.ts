@@ -24,19 +24,28 @@ interface Options {
   readonly env?: Record<string, string>
   /** Of the executor. Default: that of the scheduler. */
   readonly language?: Language
+  /** Of the framework. */
+  readonly id?: string
+  /** Whether the program fails at its first final status. */
+  readonly fails?: boolean
+  /** Further options of the executor. */
+  readonly more?: Fields
 }
 
 /** A framework whose tasks go to an executor of `../executors`. */
-async function framework(sdk: Sdk, { cluster, env, language = sdk.language }: Options = {}) {
+async function framework(sdk: Sdk, options: Options = {}) {
+  const { env, language = sdk.language, more } = options
   const program = sdk.program()
   const id = await program.do<string>('executors.define', {
     program: join(import.meta.dirname, '..', 'executors', files[language]),
     mem: 128,
     env: { PATH: `${dirname(python)}:/usr/bin:/bin`, PYTHONDONTWRITEBYTECODE: '1', ...env },
+    ...more,
   })
-  cluster ??= await secureCluster()
+  if (options.fails) await program.do('tasks.fail')
+  const cluster = options.cluster ?? (await secureCluster())
   chmodSync(cluster.directory, 0o755)
-  await program.start({ env: variablesFor(cluster) })
+  await program.start({ env: variablesFor(cluster), ...(options.id && { id: options.id }) })
   await program.next('subscribed')
   const launch = (...tasks: Fields[]) => program.do<number>('executors.launch', { tasks })
   return {
@@ -73,8 +82,22 @@ topic.scenario(
 )
 
 topic.scenario(
+  'an offer has room for a task, but not for its executor',
+  '`fits` is false if you give it the executor, and `task` fails with that advice',
+  async (sdk) => {
+    const { program } = await framework(sdk)
+    const [alone, both, lacking, error] = await program.do<unknown[]>('executors.crowd')
+    assert.equal([alone, both, lacking], [true, false, ['mem']])
+    assert.match(
+      String(error),
+      /lacks mem\. The executor needs room too: ask fits\(need, .*executor/,
+    )
+  },
+)
+
+topic.scenario(
   "an executor's function returns a value, also to a scheduler in the other language",
-  'it is the result of `TASK_FINISHED`: JSON in `data`, or bytes',
+  'it is the result of `TASK_FINISHED`: JSON in `data`, or bytes. Numbers stay exact, also integers from 2^53 up',
   async (sdk) => {
     const language = sdk.language === 'python' ? 'javascript' : 'python'
     const { program, launch, run } = await framework(sdk, { language })
@@ -83,14 +106,16 @@ topic.scenario(
     assert.equal([result, JSON.parse(data)], [value, value])
     assert.is((await run('zero', 0)).result, 0)
     assert.is((await run('nothing', null)).data, undefined)
-    await launch({ id: 'bytes', special: 'bytes' })
+    await launch({ id: 'bytes', special: 'bytes' }, { id: 'numbers', special: 'numbers' })
+    const numbers = await program.status('numbers', 'TASK_FINISHED')
+    assert.ok(numbers.isExact, numbers.data)
     const bytes = await program.status('bytes', 'TASK_FINISHED')
     assert.equal([bytes.result, bytes.isBytes], ['1', true])
   },
 )
 
 topic.scenario(
-  'the function throws, or its value or input is too large or not JSON',
+  'the function throws, or its value, input or message is too large, or JSON would change it',
   'only that task fails, with the stack or the cause',
   async (sdk) => {
     const { program, launch } = await framework(sdk)
@@ -99,6 +124,10 @@ topic.scenario(
       large: /^the result has 5000000 bytes; the limit is \d+$/,
       set: /^the result cannot be encoded: JSON cannot hold a set$/i,
       nan: /^the result cannot be encoded: .*nan/i,
+      date: /^the result cannot be encoded: JSON cannot hold a date$/i,
+      changed: /^the result cannot be encoded: JSON cannot hold (the key 1|undefined in an array)/,
+      endless: /^the result cannot be encoded: .*4300 digits/,
+      shout: /^(Range|Value)Error: the message has 5000000 bytes; the limit is \d+/,
     }
     const wrong = Object.keys(failures).map((id) => ({ id, input: { do: id } }))
     await launch({ id: 'input', special: 'set' }, ...wrong, { id: 'good', input: 1 })
@@ -107,6 +136,41 @@ topic.scenario(
     for (const [id, cause] of Object.entries(failures))
       assert.match((await program.status(id, 'TASK_FAILED')).message, cause)
     await program.status('good', 'TASK_FINISHED')
+  },
+)
+
+topic.scenario(
+  'a plain function returns a promise or a coroutine, or uses a child process',
+  "its task has the final value, and can be killed meanwhile. Python's `multiprocessing` needs no guard around `serve_tasks`",
+  async (sdk) => {
+    const { program, run } = await framework(sdk)
+    assert.is((await run('later', { do: 'later' })).result, 'done')
+    assert.is((await run('fork', { do: 'fork' })).result, 49)
+    await run('killed', { do: 'much later' }, 'TASK_RUNNING')
+    await program.do('framework.kill', { task: 'killed' })
+    assert.is((await program.status('killed', 'TASK_KILLED')).message, 'the task was killed')
+  },
+)
+
+topic.scenario(
+  'a promise or a thread that no function waits for fails',
+  'the output has the error, and the tasks go on',
+  async (sdk) => {
+    const { program, run } = await framework(sdk)
+    await run('one', { do: 'stray' })
+    const output = await program.do<string>('files.read', { task: 'one', path: 'stderr' })
+    assert.match(output, /Error: (stray|no such model)/)
+  },
+)
+
+topic.scenario(
+  'a function prints, also in an executor with a `command` of your own',
+  'the output is complete when its task has ended',
+  async (sdk) => {
+    const command = [sdk.language === 'python' ? python : process.execPath, files[sdk.language]]
+    const { program, run } = await framework(sdk, { more: { command } })
+    await run('one', { do: 'print' })
+    assert.is(await program.do('files.read', { task: 'one', path: 'stdout' }), 'a line\nand a half')
   },
 )
 
@@ -208,6 +272,29 @@ topic.scenario(
       assert.is((await program.status(member, 'TASK_FINISHED')).result, 'released')
     }
     assert.equal((await run('after', { do: 'count' })).result, { count: 2, pid })
+  },
+)
+
+topic.scenario(
+  'the master or the broker restarts before a final status is acknowledged',
+  'the program gets it with its result: one that arises meanwhile, and one that a former instance has failed to store',
+  async (sdk) => {
+    const cluster = await secureCluster()
+    for (const member of ['master', 'nats-server']) {
+      const id = `kept-${member}-${sdk.language}`
+      const { input, open } = latch()
+      const steady = await framework(sdk)
+      await steady.run('meanwhile', input, 'TASK_RUNNING')
+      const failing = await framework(sdk, { id, fails: true })
+      await failing.launch({ id: 'before', input: { answer: 42 } })
+      await failing.program.next('ended')
+      await sdk.together(() => cluster.kill(member))
+      open()
+      await sdk.together(() => cluster.start(member))
+      const { program } = await framework(sdk, { id })
+      assert.equal((await program.status('before', 'TASK_FINISHED')).result, { answer: 42 })
+      assert.is((await steady.program.status('meanwhile', 'TASK_FINISHED')).result, 'released')
+    }
   },
 )
 
