@@ -50,6 +50,23 @@ frameworkCall.REQUEST:
   request.requests: At most 100. They replace those of the previous REQUEST.
   request.dry_run: Only checks the requests. The previous ones stay in effect.
   request.waiting: Whether these tasks wait, so that the master may preempt others for them. The default is true, except with dry_run. With both, the tasks wait and offers are not restricted.
+frameworkCall.READ_TASK_FILE:
+  read_task_file.path: Relative to the task's sandbox, such as stdout.
+  read_task_file.offset: The first byte to return. The default is 0.
+  read_task_file.length: The most bytes to return.
+  read_task_file.wait_ms: At the end of the file, how long to wait for more while the task runs. The default is 0.
+  reply.size: Of the whole file. For stdout and stderr, it counts the bytes that were rotated away.
+  reply.offset: Where data begins. It is later than requested if the output before it was rotated away.
+  reply.data: The bytes.
+  reply.ended: Everything has been read, and the task has ended.
+frameworkCall.LIST_TASK_FILES:
+  list_task_files.path: A directory, relative to the task's sandbox.
+  list_task_files.after: The field next of the previous answer.
+  reply.entries.name: Without its directory.
+  reply.entries.kind: What the entry itself is. Links are not followed.
+  reply.entries.size: In bytes.
+  reply.entries.modified: Seconds since the Unix epoch.
+  reply.next: Present if there are more entries.
 frameworkCall.UPDATE_FRAMEWORK:
   update_framework.suppressed_roles: Replaces the list of roles that get no offers.
 frameworkCall.DISCONNECT:
