@@ -4082,18 +4082,22 @@ components:
               path:
                 type: "string"
                 maxLength: 4096
+                description: "Relative to the task's sandbox, such as stdout."
               offset:
                 type: "integer"
                 minimum: 0
                 maximum: 9007199254740991
+                description: "The first byte to return. The default is 0."
               length:
                 type: "integer"
                 minimum: 0
                 maximum: 9007199254740991
+                description: "The most bytes to return."
               wait_ms:
                 type: "integer"
                 minimum: 0
                 maximum: 30000
+                description: "At the end of the file, how long to wait for more while the task runs. The default is 0."
     frameworkCall.READ_TASK_FILE.reply:
       name: "READ_TASK_FILE reply"
       summary: "Answers READ_TASK_FILE."
@@ -4119,15 +4123,19 @@ components:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "Of the whole file. For stdout and stderr, it counts the bytes that were rotated away."
           offset:
             type: "integer"
             minimum: 0
             maximum: 9007199254740991
+            description: "Where data begins. It is later than requested if the output before it was rotated away."
           data:
             type: "string"
             contentEncoding: "base64"
+            description: "The bytes."
           ended:
             type: "boolean"
+            description: "Everything has been read, and the task has ended."
     frameworkCall.LIST_TASK_FILES:
       name: "LIST_TASK_FILES"
       summary: "Lists a directory in the sandbox of one of its tasks, by name. Send it as a request."
@@ -4161,9 +4169,11 @@ components:
               path:
                 type: "string"
                 maxLength: 4096
+                description: "A directory, relative to the task's sandbox."
               after:
                 type: "string"
                 maxLength: 1024
+                description: "The field next of the previous answer."
     frameworkCall.LIST_TASK_FILES.reply:
       name: "LIST_TASK_FILES reply"
       summary: "Answers LIST_TASK_FILES."
@@ -4194,20 +4204,25 @@ components:
               properties:
                 name:
                   type: "string"
+                  description: "Without its directory."
                 kind:
                   enum:
                     - "file"
                     - "directory"
                     - "symlink"
                     - "other"
+                  description: "What the entry itself is. Links are not followed."
                 size:
                   type: "integer"
                   minimum: 0
                   maximum: 9007199254740991
+                  description: "In bytes."
                 modified:
                   type: "number"
+                  description: "Seconds since the Unix epoch."
           next:
             type: "string"
+            description: "Present if there are more entries."
     frameworkEvent.SUBSCRIBED:
       name: "SUBSCRIBED"
       summary: "The framework is subscribed."

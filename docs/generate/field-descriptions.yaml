@@ -55,18 +55,20 @@ frameworkCall.READ_TASK_FILE:
   read_task_file.offset: The first byte to return. The default is 0.
   read_task_file.length: The most bytes to return.
   read_task_file.wait_ms: At the end of the file, how long to wait for more while the task runs. The default is 0.
-  reply.size: Of the whole file. For stdout and stderr, it counts the bytes that were rotated away.
-  reply.offset: Where data begins. It is later than requested if the output before it was rotated away.
-  reply.data: The bytes.
-  reply.ended: Everything has been read, and the task has ended.
+frameworkCall.READ_TASK_FILE.reply:
+  size: Of the whole file. For stdout and stderr, it counts the bytes that were rotated away.
+  offset: Where data begins. It is later than requested if the output before it was rotated away.
+  data: The bytes.
+  ended: Everything has been read, and the task has ended.
 frameworkCall.LIST_TASK_FILES:
   list_task_files.path: A directory, relative to the task's sandbox.
   list_task_files.after: The field next of the previous answer.
-  reply.entries.name: Without its directory.
-  reply.entries.kind: What the entry itself is. Links are not followed.
-  reply.entries.size: In bytes.
-  reply.entries.modified: Seconds since the Unix epoch.
-  reply.next: Present if there are more entries.
+frameworkCall.LIST_TASK_FILES.reply:
+  entries.name: Without its directory.
+  entries.kind: What the entry itself is. Links are not followed.
+  entries.size: In bytes.
+  entries.modified: Seconds since the Unix epoch.
+  next: Present if there are more entries.
 frameworkCall.UPDATE_FRAMEWORK:
   update_framework.suppressed_roles: Replaces the list of roles that get no offers.
 frameworkCall.DISCONNECT:
