@@ -221,7 +221,7 @@ onHosts(
       await host.run(`ip address add ${sixOf(host)}/64 dev eth0 nodad`)
     }
     await h3.run(`printf '[agent]\\nip = "%s"\\n' ${sixOf(h3)} >>/etc/meseta/config.toml`)
-    const [, token] = (await h1.run('meseta init')).match(/(?<=^ *meseta join )\S+/gm) ?? []
+    const [, token] = (await h1.run('meseta init --proxy')).match(/(?<=^ *meseta join )\S+/gm) ?? []
     await Promise.all([h2, h3].map((host) => host.run(`meseta join ${token} ${h1.address}`)))
     // Meseta must turn it on for its own bridge.
     await h1.run('sysctl -qw net.bridge.bridge-nf-call-ip{,6}tables=0')
