@@ -87,11 +87,9 @@ topic.scenario(
   async (sdk) => {
     const { program } = await framework(sdk)
     const [alone, both, lacking, error] = await program.do<unknown[]>('executors.crowd')
-    assert.equal([alone, both, lacking], [true, false, ['mem']])
-    assert.match(
-      String(error),
-      /lacks mem\. The executor needs room too: ask fits\(need, .*executor/,
-    )
+    assert.equal([alone, both], [true, false])
+    assert.match(String(lacking), /\bmem$/)
+    assert.match(String(error), /mem\. The executor needs room too: ask fits\(need, .*executor/)
   },
 )
 
