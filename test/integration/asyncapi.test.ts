@@ -122,6 +122,8 @@ async function converse(nats: NatsConnection, messages: Recorded[]): Promise<voi
   await call('RECONCILE_OPERATIONS', {})
   await call('ACKNOWLEDGE_OPERATION_STATUS', { agent_id, operation_id, uuid: uuid.value })
   for (const id of ['plain', 'custom']) await reach(id, 'TASK_RUNNING')
+  await call('READ_TASK_FILE', { task_id: { value: 'plain' }, path: 'stdout' })
+  await call('LIST_TASK_FILES', { task_id: { value: 'plain' }, path: '' })
   await call('MESSAGE', { agent_id, executor_id: executor.executor_id, data: encode('hello') })
   const [, sender, subject] = messages.find(([key]) => key === 'executorCall.SUBSCRIBE')
   const { subscribe: __, ...greeting } = {
