@@ -1,5 +1,6 @@
 /** A task in a team's role runs as the team's user, whoever starts it. Hosts know its team only by that. */
 import { GetTeams, type TeamState } from '../../../../protocol/operator/teams.ts'
+import { loginTags } from '../../../../protocol/teams.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { tagsOfLogin } from '../../../cluster/login.ts'
 import { ignoreCodes } from '../../../cluster/refusals.ts'
@@ -14,8 +15,9 @@ export async function teamUser(
   { specs }: Work,
 ): Promise<string | undefined> {
   const isChosen = options.user !== '' || specs.some(({ container }) => container?.image_user)
-  // Only an administrator's login, which has no tags, can start a framework in a team's role this way.
-  if (isChosen || options.role === '*' || tagsOfLogin(options).length > 0) return undefined
+  // Such a login may not ask for the teams, nor use their roles.
+  const isRestricted = tagsOfLogin(options).includes(loginTags.restricted)
+  if (isChosen || options.role === '*' || isRestricted) return undefined
   const answer = await client.master(GetTeams).catch(ignoreCodes('DENIED'))
   const settings = nearestTeam(answer?.get_teams.teams ?? [], options.role)?.settings
   return settings?.own_user ? settings.user.name : undefined
