@@ -56,11 +56,12 @@ export function exemptionOf(
     }
   if (user !== undefined && teamOfUser(acls, user) === team) return undefined
   // A role that becomes a team leaves its stored documents as they are.
-  const isFromBefore = user === taskUser.name && teamOfRole(acls, team)?.own_user
+  const settings = teamOfRole(acls, team)
+  const isFromBefore = user === taskUser.name && settings?.own_user
   return {
     how: `in the host's network as ${user ?? 'the user of its image'}, who belongs to no single team`,
     advice: isFromBefore
-      ? `Apply its file again without a user, so that it gets the user of ${team}`
+      ? `Apply its file again with user = "${settings.user.name}"`
       : `Use net = "bridge", or a user that only ${team} has`,
   }
 }
