@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util'
 import { TaskInfo } from '../../../protocol/v1/task.ts'
 import { parseAttributes } from '../../../src/resources/index.ts'
 import { assert } from '../../support/suite.ts'
+import { until } from '../../support/wait.ts'
 import type { Fields } from '../program.ts'
 import { plainCluster, Topic } from '../scenario.ts'
 
@@ -269,12 +271,15 @@ topic.scenario(
     })
     const need = { cpus: 0.1, mem: 32, role: 'back' }
     const offered = (args: object) => program.do('needs.offered', { need, ...args })
-    assert.equal(await offered({ count: 1 }), { role: 'back', isCut: true })
-    assert.equal(await offered({ count: 1, whole: true }), { role: 'back', isCut: false })
-    assert.equal(await offered({ need: { ...need, role: 'front' } }), {
-      role: 'front',
-      isCut: false,
-    })
+    const gets = async (args: object, expected: object) => {
+      // Offers for the previous request may still be on their way.
+      const isNew = async () => isDeepStrictEqual(await offered(args), expected)
+      await until(isNew, { what: 'an offer for the new request', timeoutMs: 60_000 })
+      assert.equal(await offered(args), expected)
+    }
+    await gets({ count: 1 }, { role: 'back', isCut: true })
+    await gets({ count: 1, whole: true }, { role: 'back', isCut: false })
+    await gets({ need: { ...need, role: 'front' } }, { role: 'front', isCut: false })
     assert.is(
       await messageOf(offered({ need: { ...need, role: 'side' } })),
       'the role of a need must be one of front, back, not side',
