@@ -1,8 +1,7 @@
 /** A task in a team's role runs as the team's user, whoever starts it. Hosts know its team only by that. */
 import { GetTeams, type TeamState } from '../../../../protocol/operator/teams.ts'
-import { loginTags } from '../../../../protocol/teams.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
-import { tagsOfLogin } from '../../../cluster/login.ts'
+import { isMember } from '../../../cluster/login.ts'
 import { ignoreCodes } from '../../../cluster/refusals.ts'
 import { isInSubtree } from '../../../resources/index.ts'
 import type { RunOptions } from '../../../submit/tasks/options.ts'
@@ -15,9 +14,8 @@ export async function teamUser(
   { specs }: Work,
 ): Promise<string | undefined> {
   const isChosen = options.user !== '' || specs.some(({ container }) => container?.image_user)
-  // Such a login may not ask for the teams, nor use their roles.
-  const isRestricted = tagsOfLogin(options).includes(loginTags.restricted)
-  if (isChosen || options.role === '*' || isRestricted) return undefined
+  // The scheduler chooses the user of a member's tasks.
+  if (isChosen || options.role === '*' || isMember(options)) return undefined
   const answer = await client.master(GetTeams).catch(ignoreCodes('DENIED'))
   const settings = nearestTeam(answer?.get_teams.teams ?? [], options.role)?.settings
   return settings?.own_user ? settings.user.name : undefined
