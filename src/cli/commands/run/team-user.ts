@@ -14,7 +14,7 @@ export async function teamUser(
   { specs }: Work,
 ): Promise<string | undefined> {
   const isChosen = options.user !== '' || specs.some(({ container }) => container?.image_user)
-  // The scheduler chooses the user of a member's tasks.
+  // A member's login cannot start a framework this way.
   if (isChosen || options.role === '*' || isMember(options)) return undefined
   const answer = await client.master(GetTeams).catch(ignoreCodes('DENIED'))
   const settings = nearestTeam(answer?.get_teams.teams ?? [], options.role)?.settings
