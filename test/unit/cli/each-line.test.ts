@@ -2,7 +2,8 @@
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readList, withItem } from '../../../src/cli/commands/job/each-line.ts'
+import { readList } from '../../../src/cli/commands/job/each-line.ts'
+import { withItem } from '../../../src/workloads/each-line.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'
 

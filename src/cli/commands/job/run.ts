@@ -35,10 +35,11 @@ import { documentHints } from '../../../submit/tasks/document.ts'
 import { variablesOf, wordsOf } from '../../../submit/variables.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
+import { PLACEHOLDER, withItem } from '../../../workloads/each-line.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
 import { command } from '../../options/command.ts'
 import { checkDependencies, checkParents, dependenciesIn, followRuns } from './after.ts'
-import { PLACEHOLDER, readList, withItem } from './each-line.ts'
+import { readList } from './each-line.ts'
 import { described, jobSettings, refuseFieldsBeside } from './fields.ts'
 
 const shared = { ...connectionSettings, ...outputSettings, ...roleSetting }
