@@ -278,8 +278,11 @@ topic.scenario(
       assert.equal(await offered(args), expected)
     }
     await gets({ count: 1 }, { role: 'back', isCut: true })
-    await gets({ count: 1, whole: true }, { role: 'back', isCut: false })
-    await gets({ need: { ...need, role: 'front' } }, { role: 'front', isCut: false })
+    // While the other language holds the rest of the agent, a whole offer is as large as the cut one
+    // that was just declined. A need of another size tells the two apart.
+    const smaller = { ...need, mem: 24 }
+    await gets({ need: smaller, count: 1, whole: true }, { role: 'back', isCut: false })
+    await gets({ need: { ...smaller, role: 'front' } }, { role: 'front', isCut: false })
     assert.is(
       await messageOf(offered({ need: { ...need, role: 'side' } })),
       'the role of a need must be one of front, back, not side',
