@@ -25,10 +25,14 @@ import {
 import { mebibyte } from '../base/bytes.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
+import type { JobDocument } from '../workloads/spec.ts'
 import { callScheduler } from './client.ts'
 
 /** Before compression. */
 const PLAIN_BYTES_MAX = 1024 * mebibyte
+/** ZIP files and wheels cannot hold a time before 1980. */
+const FIXED_TIME = new Date('2000-01-01T00:00:00Z')
+const WITHOUT_OWNERS = ['--owner=0', '--group=0', '--numeric-owner']
 
 function tooLarge(problem: string): CommandError {
   return new CommandError(
@@ -79,9 +83,14 @@ interface Entry {
  * An archive of files and directories. Those below the current directory keep their paths, and the
  * others their names. Links are followed, because their targets are not on the agents.
  * @param excluded a directory to leave out
+ * @param isReproducible it has no times and owners, so that a fresh copy of the files has the same address
  * @throws CommandError USAGE
  */
-export function archiveOf(paths: readonly string[], excluded: string): FileToSend {
+export function archiveOf(
+  paths: readonly string[],
+  excluded: string,
+  { isReproducible = false } = {},
+): FileToSend {
   const stage = mkdtempSync(join(tmpdir(), 'meseta-send-'))
   try {
     const entries = entriesOf(paths, excluded === '' ? [stage] : [stage, resolve(excluded)])
@@ -95,15 +104,26 @@ export function archiveOf(paths: readonly string[], excluded: string): FileToSen
     }
     // By these times, make and Python tell whether what they have built is current.
     for (const [name, { stats }] of entries) {
-      const time = new Date(Math.floor(stats.mtimeMs / 1000) * 1000)
+      const time = isReproducible ? FIXED_TIME : new Date(Math.floor(stats.mtimeMs / 1000) * 1000)
       utimesSync(join(stage, name), time, time)
     }
-    return fileToSend(gzipSync(tar(stage, names)), 'meseta-files.tar.gz', '--send')
+    return fileToSend(
+      gzipSync(tar(stage, names, isReproducible ? WITHOUT_OWNERS : [])),
+      'meseta-files.tar.gz',
+      '--send',
+    )
   } catch (error) {
     throw error instanceof CommandError ? error : usage(`--send: ${(error as Error).message}`)
   } finally {
     rmSync(stage, { recursive: true, force: true })
   }
+}
+
+/** The document with the files of an archive. They come last, so that they replace others of the same name. */
+export function withArchive(document: JobDocument, archive: FileToSend | undefined): JobDocument {
+  if (archive === undefined) return document
+  const others = (document.fetch ?? []).filter((each) => each !== archive.address)
+  return { ...document, fetch: [...others, archive.address] }
 }
 
 /** By their paths in the sandbox. */
@@ -145,10 +165,10 @@ function entriesOf(paths: readonly string[], excluded: readonly string[]): Map<s
 }
 
 /** With options that Linux tar and macOS tar share. */
-function tar(directory: string, names: readonly string[]): Uint8Array {
+function tar(directory: string, names: readonly string[], options: readonly string[]): Uint8Array {
   const { error, status, stdout, stderr } = spawnSync(
     'tar',
-    ['-cf', '-', '--no-recursion', '--null', '-T', '-'],
+    ['-cf', '-', ...options, '--no-recursion', '--null', '-T', '-'],
     {
       cwd: directory,
       input: names.map((name) => `./${name}\0`).join(''),

@@ -1,9 +1,24 @@
 /** A job as a program writes it: the fields of a document, with a list and files to send. Pure. */
 
+import { fileURLToPath } from 'node:url'
 import { err, ok, type Result } from '../../protocol/result.ts'
 import { SENT_FILE_BYTES_MAX } from '../../protocol/work/files.ts'
+import type { RunSettings } from '../../protocol/work/jobs.ts'
+import { mapValues } from '../base/map-values.ts'
 import { LINE_LENGTH_MAX, type LineList, listOf, withList } from './each-line.ts'
-import { type Field, list, mustBe, optional, pathText, table, text } from './fields.ts'
+import {
+  amount,
+  duration,
+  type Field,
+  type FieldError,
+  integer,
+  list,
+  mustBe,
+  optional,
+  pathText,
+  table,
+  text,
+} from './fields.ts'
 import { COUNT_MAX, type JobDocument, job } from './job-spec.ts'
 import { isTable } from './literal.ts'
 import type { Login } from './login.ts'
@@ -14,6 +29,8 @@ import { name } from './task-spec.ts'
 type Size = number | string
 /** In seconds, or with a unit, as in `'5m'`. */
 type Duration = number | string
+/** Of a local file or folder. `new URL('./fit.py', import.meta.url)` is one beside the module. */
+type Path = string | URL
 type OneOrMore<T> = T | readonly T[]
 type Table<T> = Readonly<Record<string, T>>
 /** A field that is undefined counts as absent. */
@@ -34,7 +51,7 @@ type TaskInput = Optional<{
   /** The name of a secret for each variable, or for each path of a file. */
   secrets: Table<string>
   /** What the task finds at each path: a local file or folder, or `{ content }`. */
-  files: Table<string | TaskFile>
+  files: Table<Path | (Omit<TaskFile, 'source'> & Optional<{ source: Path }>)>
   fetch: OneOrMore<string>
   inputs: Table<string>
   volumes: OneOrMore<string>
@@ -112,7 +129,7 @@ export type JobInput = TaskInput &
     /** Runs a task for each item, which replaces `{}` in the command, and is in `MESETA_ITEM`. */
     each: ReadonlyArray<string | number>
     /** Local files and directories that each task finds in its sandbox. */
-    send: OneOrMore<string>
+    send: OneOrMore<Path>
     /** Number of tasks, if there is no `each`. Default 1. */
     count: number
     /** Maximum number of tasks at a time. Default: all that fit. */
@@ -201,16 +218,12 @@ const extras = table({
 export function readJobInput(input: JobInput): Result<ReadJob, string> {
   if (!isTable(input as unknown))
     return err("a job must be an object, as in { command: 'hostname' }")
-  const { name, each, send, ...fields } = input
+  const { name, each, send, ...fields } = withPaths(input) as JobInput
   const given = Object.entries(fields).filter(([, value]) => value !== undefined)
   const own = extras.read({ name, each, send })
   const read = job.read(Object.fromEntries(given))
-  if (!own.ok || !read.ok) {
-    const errors = [...(own.ok ? [] : own.error), ...(read.ok ? [] : read.error)]
-    return err(
-      errors.map(({ path, problem }) => `${pathText(path) || 'the job'} ${problem}`).join('\n'),
-    )
-  }
+  if (!own.ok || !read.ok)
+    return err(linesOf([...(own.ok ? [] : own.error), ...(read.ok ? [] : read.error)]))
   const document = read.value
   if (document.schedule !== undefined || document.after.length > 0)
     return err('the job runs now: leave out schedule and after, or store it with "meseta apply"')
@@ -225,4 +238,30 @@ export function readJobInput(input: JobInput): Result<ReadJob, string> {
     list: lines,
     send: own.value.send ?? [],
   })
+}
+
+/** Turns each `file:` URL into its path, and any other URL into its text. */
+function withPaths(value: unknown): unknown {
+  if (value instanceof URL) return value.protocol === 'file:' ? fileURLToPath(value) : value.href
+  if (Array.isArray(value)) return value.map(withPaths)
+  return isTable(value) ? mapValues(value, withPaths) : value
+}
+
+/** The fields that can be changed for one run. */
+export const runSettingFields = {
+  mem: optional(amount('mem', 1)),
+  task_time_limit: optional(duration()),
+  time_limit: optional(duration()),
+  parallelism: optional(integer(0, 2 ** 32 - 1)),
+}
+
+/** Undefined if none is given. */
+export function readRunSettings(given: object): Result<RunSettings | undefined, string> {
+  const read = table(runSettingFields).read(given)
+  if (!read.ok) return err(linesOf(read.error))
+  return ok(Object.keys(read.value).length > 0 ? (read.value as RunSettings) : undefined)
+}
+
+function linesOf(errors: readonly FieldError[]): string {
+  return errors.map(({ path, problem }) => `${pathText(path) || 'the job'} ${problem}`).join('\n')
 }

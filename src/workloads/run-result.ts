@@ -5,10 +5,9 @@ import type { RunState, RunTask } from '../../protocol/work/index.ts'
 export const ERROR_LINES = 20
 
 /** A run whose tasks have all finished. It stays small, however many they are. */
-export type RunResult = Pick<
-  RunState,
-  'id' | 'number' | 'state' | 'begun' | 'ended' | 'progress' | 'failures' | 'usage'
->
+export type RunResult = Pick<RunState, 'id' | 'number' | 'state'> &
+  // Absent if the run was no longer listed, so that only its key told how it ended.
+  Partial<Pick<RunState, 'begun' | 'ended' | 'progress' | 'failures' | 'usage'>>
 
 export type FailedTask = Pick<RunTask, 'index' | 'item' | 'hostname' | 'exit_code' | 'reason'>
 
@@ -61,7 +60,7 @@ function messageOf(
 ): string {
   const ending = state === 'failed' ? 'failed' : `was ${state}`
   const lines = [`run ${id} ${ending}${reason ? `: ${reason}` : ''}`]
-  if (task !== undefined && progress.count > 1) {
+  if (task !== undefined && progress?.count !== 1) {
     const item = task.item === undefined ? '' : ` (${task.item})`
     lines.push(`task ${task.index}${item} on ${task.hostname}: ${task.reason}`)
   }

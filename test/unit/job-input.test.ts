@@ -26,6 +26,12 @@ test('it has the fields of a document, and undefined ones are absent', () => {
   assert.equal([name, document.mem, document.retries, send], ['lab/fit', 2048, 2, ['fit.py']])
 })
 
+test('a local file may be given by its URL', () => {
+  const url = new URL('file:///srv/my%20fit.py')
+  const { send, document } = read({ command: 'fit', send: url, files: { a: url } })
+  assert.equal([send, document.files], [['/srv/my fit.py'], { a: '/srv/my fit.py' }])
+})
+
 test('each item is a task, and never a part of the shell command', () => {
   const { document, list } = read({ command: 'fit {}', each: ['a; b', 7] })
   assert.equal([document.command, document.count], ['fit "$MESETA_ITEM"', 2])
