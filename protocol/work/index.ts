@@ -27,6 +27,7 @@ export { Finding, Reason } from './reasons.ts'
 export * from './restores.ts'
 export * from './services.ts'
 export * from './storage.ts'
+export * from './submissions.ts'
 export * from './transfers.ts'
 
 export const workCalls = [

@@ -67,11 +67,36 @@ export const runStates = [
   'stopped',
 ] as const
 
+/** An owner's lease, unless it names another, in seconds. */
+export const OWNER_LEASE_DEFAULT = 7 * 86_400
+
+/** The program that waits for a run (submissions.ts). */
+export const RunOwner = Type.Object({
+  kind: Type.Enum(['entity', 'pool']),
+  /** Of the pool, or of the entity's service, without its role. If that service is removed, the owner is gone. */
+  name: Type.String({ pattern: '^[^/]{1,200}$' }),
+  /** An entity's type and id. */
+  entity: Type.Optional(Type.String({ maxLength: 48 })),
+  id: Type.Optional(Type.String({ maxLength: 128 })),
+  /** The owner is gone after this many seconds without a GET_OWNED_RUNS or a submission. Default: a week. */
+  lease: Type.Optional(Type.Integer({ minimum: 1, maximum: 30 * 86_400 })),
+})
+export type RunOwner = Static<typeof RunOwner>
+
+/** The longest that the scheduler delays an answer. A failover loses the call, so give it a time-out. */
+export const WAIT_MS_MAX = 20_000
+export const waitMs = Type.Optional(Type.Integer({ minimum: 0, maximum: WAIT_MS_MAX }))
+
 const runState = Type.Object({
   /** No other run ever has it (run-ids.ts). */
   id: Type.String(),
   /** The login that submitted it, if that has a name. */
   submitter: Type.Optional(Type.String()),
+  /** From SUBMIT_RUN. */
+  key: Type.Optional(Type.String()),
+  owner: Type.Optional(RunOwner),
+  /** Its owner no longer needs it. */
+  released: Type.Optional(Type.Boolean()),
   /** Number of the run, starting from 1. */
   number: Uint32,
   /** When the run was due or requested, in seconds since the Unix epoch. */
@@ -202,6 +227,7 @@ const dependency = Type.Object({
   on: Type.Enum(['success', 'failure', 'end']),
 })
 export interface Dependency extends Static<typeof dependency> {}
+export const dependencies = Type.Array(dependency, { minItems: 1, maxItems: 1000 })
 
 export const StartJob = answered(
   'START_JOB',
@@ -213,7 +239,7 @@ export const StartJob = answered(
       /** For this run; default: the job's document. */
       document: Type.Optional(Table),
       /** The run waits for these results, and is stopped if one cannot come. */
-      after: Type.Optional(Type.Array(dependency, { minItems: 1, maxItems: 1000 })),
+      after: Type.Optional(dependencies),
       /** The job exists only for its runs, so it expires if its team has a `job_ttl`. APPLY_WORK undoes this. */
       one_off: Type.Optional(Type.Boolean()),
     }),
@@ -225,7 +251,15 @@ export const StartJob = answered(
 export const GetRun = answered(
   'GET_RUN',
   'The progress of one run. The run stays listed for at least another minute.',
-  { get_run: Type.Object(oneRun) },
+  {
+    get_run: Type.Object({
+      ...oneRun,
+      /** Delays the answer for up to this long, until the run has ended and its tasks have stopped. */
+      wait_ms: waitMs,
+      /** Also ends that wait once more than this many tasks have finished, failed for good or been stopped. */
+      ended_tasks: Type.Optional(Uint32),
+    }),
+  },
   { get_run: Type.Object({ run: RunState }) },
 )
 
