@@ -1,6 +1,6 @@
 /** A job and its runs in memory. records.ts has their stored form. */
 
-import type { Dependency } from '../../../protocol/work/index.ts'
+import type { Dependency, RunOwner } from '../../../protocol/work/index.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { StoredReservation } from '../core/groups.ts'
 import type { Preemptions, TaskRecord } from '../core/task-records.ts'
@@ -9,6 +9,19 @@ import type { Elements } from './elements.ts'
 
 /** The runs that began a round of a graph, by their job. */
 export type Round = Readonly<Record<string, string>>
+
+/** What a run has if it was submitted with a key (submissions.ts). */
+export interface Keyed {
+  readonly key: string
+  /** Of what was submitted. */
+  readonly digest: string
+  readonly owner?: RunOwner
+  /** The owner is a service, and is gone with it. */
+  readonly of_service?: boolean
+  released_ms?: number
+  /** Since when its owner has been silent, if that is for long. */
+  unheard_ms?: number
+}
 
 export interface Run {
   /** From 1. */
@@ -22,6 +35,7 @@ export interface Run {
   readonly submitter?: string
   /** Without a submitter: the login that submitted its one-off job, to run after others. */
   readonly author?: string
+  keyed?: Keyed
   /** The member of a team who last stopped it, or some of its tasks. */
   stopper?: string
   /** Additional variables for its tasks. */
@@ -151,4 +165,9 @@ export function isActive({ state }: Run): boolean {
  */
 export function isStopping(run: Run): boolean {
   return !isActive(run) && run.members.some(({ state }) => state !== 'unreachable')
+}
+
+/** Whether it has its result, and no task of it can still write. */
+export function isOver(run: Run): boolean {
+  return !isActive(run) && !isStopping(run)
 }
