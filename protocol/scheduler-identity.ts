@@ -18,12 +18,22 @@ export const SchedulerIdentity = named<SchedulerIdentity>('Work.Scheduler', iden
 export const GetScheduler = answered(
   'GET_SCHEDULER',
   'The leading scheduler. Schedulers ask each other, because a cluster can have only one.',
-  { get_scheduler: Type.Optional(Type.Object({ asker: Type.Optional(SchedulerIdentity) })) },
+  {
+    get_scheduler: Type.Optional(
+      Type.Object({
+        asker: Type.Optional(SchedulerIdentity),
+        /** Asks for the `progress` of the change that has this `request_id`. */
+        request_id: Type.Optional(Type.String({ maxLength: 64 })),
+      }),
+    ),
+  },
   {
     get_scheduler: Type.Object({
       scheduler: SchedulerIdentity,
       /** The ids that its framework has had, the latest first. They are part of the paths of sandboxes. */
       framework_ids: Type.Array(Type.String()),
+      /** Rises while the scheduler stores changes. Absent: the change is answered, or has not arrived. */
+      progress: Type.Optional(Double),
     }),
   },
 )

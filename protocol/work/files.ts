@@ -9,7 +9,7 @@ import Type from 'typebox'
 import { answered } from '../calls.ts'
 import { validator } from '../family.ts'
 import { Bytes, Uint32 } from '../schema.ts'
-import { name } from './fields.ts'
+import { identified, name } from './fields.ts'
 
 export const SENT_FILE_BYTES_MAX = 64 * 1024 * 1024
 /** Size of every chunk but the last. It fits a broker's default limit, even in JSON. */
@@ -30,7 +30,10 @@ export function sentFileOf(address: string): string | undefined {
 export const SendFile = answered(
   'SEND_FILE',
   'Sends a chunk of a file for a service or job. Continue at `received` until that is the size; the file is then stored.',
-  { send_file: Type.Object({ name, sha256, size: Uint32, offset: Uint32, data: Bytes }) },
+  {
+    send_file: Type.Object({ name, sha256, size: Uint32, offset: Uint32, data: Bytes }),
+    ...identified,
+  },
   { send_file: Type.Object({ received: Uint32 }) },
 )
 

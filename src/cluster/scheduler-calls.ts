@@ -2,8 +2,12 @@
  * Calls to the scheduler of services and jobs (protocol/work/index.ts), for commands and the gateway. An
  * answer is lost if its broker or the scheduler dies. A change is then repeated until it is
  * answered. It takes effect once, because the scheduler knows it by its id.
+ *
+ * The time limit is for silence: a change may take longer while the scheduler is storing it.
  */
 
+import type { Reply } from '../../protocol/message.ts'
+import type { GetScheduler } from '../../protocol/scheduler-identity.ts'
 import { sleep } from '../base/time.ts'
 import type { Clock, Random } from '../runtime/ports.ts'
 
@@ -12,14 +16,21 @@ export type Send = (call: object, timeoutMs?: number) => Promise<object>
 
 /** How long to wait for the answer to a change, before it is repeated. */
 const ATTEMPT_MS = 3000
-/** How long to repeat a change. A new scheduler takes over within seconds. */
+/** How long to repeat a change that makes no progress. A new scheduler takes over within seconds. */
 const REPEAT_MS = 30_000
+/** The longest wait for the answer to a chunk of a file. It leaves time for one more attempt. */
+const CHUNK_MS_MAX = 24_000
+/** The scheduler remembers an id for five minutes. After that, only these may take effect again. */
+const HARMLESS_TWICE = new Set(['SEND_FILE', 'STOP_RUN'])
+const REMEMBERED_MS = 280_000
 const PAUSE_MS = 100
 
 export class SchedulerCalls {
   readonly #clock: Clock
   readonly #random: Random
   readonly #retryTimeoutMs: number
+  /** How long the answer to the last chunk of a file took. */
+  #chunkMs = 0
 
   /** @param retryTimeoutMs how long to wait for a leading scheduler */
   constructor(clock: Clock, random: Random, retryTimeoutMs: number) {
@@ -30,20 +41,49 @@ export class SchedulerCalls {
 
   async send(call: { readonly type: string }, send: Send): Promise<object> {
     const isChange = !call.type.startsWith('GET_')
-    const document = isChange ? { request_id: this.#random.uuid(), ...call } : call
+    const change = isChange ? { request_id: this.#random.uuid(), ...call } : undefined
+    // A chunk can take long on a slow network, where early repeats would only add to the queue.
+    const isChunk = call.type === 'SEND_FILE'
+    let attemptMs = Math.max(ATTEMPT_MS, isChunk ? Math.min(3 * this.#chunkMs, CHUNK_MS_MAX) : 0)
     const beginMs = this.#clock.monotonic()
+    const endMs = beginMs + (HARMLESS_TWICE.has(call.type) ? Infinity : REMEMBERED_MS)
+    const progress: Progress = { writes: undefined, sinceMs: beginMs }
     let lost: unknown
     for (;;) {
+      const sentMs = this.#clock.monotonic()
       try {
-        return await send(document, isChange ? ATTEMPT_MS : undefined)
+        const answer = await send(change ?? call, change && attemptMs)
+        if (isChunk) this.#chunkMs = this.#clock.monotonic() - sentMs
+        return answer
       } catch (error) {
         const { code } = error as { code?: unknown }
-        if (code === 'TIMEOUT' && isChange) lost = error
+        const isLost = code === 'TIMEOUT' && change !== undefined
+        if (isLost) lost = error
         else if (code !== 'NO_RESPONDERS') throw error
         const limitMs = lost === undefined ? this.#retryTimeoutMs : REPEAT_MS
-        if (this.#clock.monotonic() - beginMs >= limitMs) throw lost ?? error
+        if (this.#clock.monotonic() >= Math.min(progress.sinceMs + limitMs, endMs))
+          throw lost ?? error
+        // Beside the next attempt, which must not wait for a scheduler that is gone.
+        if (isLost) void this.#checkProgress(change.request_id, progress, send)
+        if (isLost && isChunk) attemptMs = Math.min(2 * attemptMs, CHUNK_MS_MAX)
       }
       await sleep(this.#clock, PAUSE_MS)
     }
   }
+
+  async #checkProgress(request_id: string, progress: Progress, send: Send): Promise<void> {
+    const question = { type: 'GET_SCHEDULER', get_scheduler: { request_id } }
+    const answer: Partial<Reply<typeof GetScheduler>> = await send(question).catch(() => ({}))
+    const writes = answer.get_scheduler?.progress
+    if (writes === undefined || writes === progress.writes) return
+    progress.writes = writes
+    progress.sinceMs = this.#clock.monotonic()
+  }
+}
+
+interface Progress {
+  /** The last count that the scheduler gave. */
+  writes: number | undefined
+  /** When the call began, or the count last changed (monotonic). */
+  sinceMs: number
 }

@@ -60,12 +60,14 @@ import {
 import { documentsOf, namespacesFor, resolveNames } from './namespaces.ts'
 import { isInTeam, namesIn } from './needs.ts'
 import { needsEnforcement } from './network-access.ts'
+import { UnansweredChanges } from './progress.ts'
 import { hasTeamDocuments, refusalOfSettings, withTeamUsers } from './team-documents.ts'
 
 interface ApiState extends SchedulerState, IdempotencyState {
   readonly handlers: Record<WorkCall['type'], Handler>
   readonly lists: OpenLists
   readonly audit: Audit
+  readonly unanswered: UnansweredChanges
   /** Ports that no team may route. */
   readonly reservedPorts: readonly number[]
 }
@@ -73,9 +75,12 @@ interface ApiState extends SchedulerState, IdempotencyState {
 type Handler = (call: WorkCall, answer: Answer, caller?: Caller) => void
 
 /** Gives each table the state of its part. The build fails if a call has no handler. */
-function handlersOf(state: SchedulerState): Record<WorkCall['type'], Handler> {
+function handlersOf(
+  state: SchedulerState,
+  unanswered: UnansweredChanges,
+): Record<WorkCall['type'], Handler> {
   return {
-    ...bound(state, { ...applyCalls, ...removalCalls, ...schedulerCalls }),
+    ...bound(state, { ...applyCalls, ...removalCalls, ...schedulerCalls(unanswered) }),
     ...bound(state.services, { ...serviceCalls, ...secretCalls }),
     ...bound(state.jobs, jobCalls),
     ...bound(state, leaseCalls),
@@ -92,11 +97,14 @@ function bound<State, Type extends string>(
   return Object.fromEntries(all) as Record<Type, Handler>
 }
 
-const schedulerCalls: Handlers<SchedulerState, 'GET_SCHEDULER'> = {
-  GET_SCHEDULER(state, { get_scheduler }, answer) {
-    const scheduler = state.exclusive.identify(get_scheduler?.asker)
-    answer.done({ get_scheduler: { scheduler, framework_ids: state.frameworkIds } })
-  },
+function schedulerCalls(unanswered: UnansweredChanges): Handlers<SchedulerState, 'GET_SCHEDULER'> {
+  return {
+    GET_SCHEDULER(state, { get_scheduler: { asker, request_id = '' } = {} }, answer) {
+      const scheduler = state.exclusive.identify(asker)
+      const progress = unanswered.has(request_id) && { progress: state.records.writes }
+      answer.done({ get_scheduler: { scheduler, framework_ids: state.frameworkIds, ...progress } })
+    },
+  }
 }
 
 /** Answers until the scheduler's actor ends. */
@@ -107,8 +115,9 @@ export function serveCalls(
 ): void {
   const { cx } = scheduler
   const { removals = [] } = storedAs<{ removals: Removal[] }>(loaded, removalsRecord) ?? {}
-  const own = { removals, reservedPorts, lists: noLists(), audit: auditOfNode(cx) }
-  const state: ApiState = { ...scheduler, ...own, handlers: handlersOf(scheduler) }
+  const unanswered = new UnansweredChanges()
+  const own = { removals, reservedPorts, unanswered, lists: noLists(), audit: auditOfNode(cx) }
+  const state: ApiState = { ...scheduler, ...own, handlers: handlersOf(scheduler, unanswered) }
   serve(cx, subjects(cx.cluster).workRoutes, (request) => answerProxy(state, request))
   serve(cx, subjects(cx.cluster).workCall, (request) => answerOperator(state, request))
 }
@@ -254,14 +263,15 @@ function dispatch(
   call: WorkCall,
   caller: Caller | undefined,
   format: Format,
-  send: Respond,
+  respond: Respond,
 ): void {
-  const { cx, lists } = state
+  const { cx, lists, unanswered } = state
   const { type } = call
+  const id = 'request_id' in call ? call.request_id : undefined
+  const send = id === undefined ? respond : unanswered.add(id, respond)
   // COMPAT(0.9.0): its command and gateway repeat a change only after an answer with `repeatable`.
   const common = { repeatable: true, ...namespacesFor(state, caller) }
   const done = (answer: object) => send(ok({ repeatable: true, ...answer }))
-  const id = 'request_id' in call ? call.request_id : undefined
   // APPLY_WORK looks up each service and job by itself.
   const before = id === undefined || type === 'APPLY_WORK' ? undefined : answerTo(state, id)
   if (before !== undefined) {

@@ -16,6 +16,7 @@ import {
 } from '../../../protocol/state.ts'
 import type { Context, Outcome, Pid } from '../../../src/runtime/index.ts'
 import {
+  type Commit,
   type Commits,
   fromPieces,
   inPieces,
@@ -34,6 +35,12 @@ const options = { timeoutMs: 60_000 }
 /** Maximum numbers of requests at a time: for a load, and for the parts of one record. */
 const READS_MAX = 100
 const WRITES_MAX = 16
+/**
+ * Small parts, such as the pages of an array, may exceed that up to these totals, which the records
+ * share. Each round of writes waits for the disk.
+ */
+const SMALL_WRITES_MAX = 256
+const SMALL_WRITES_BYTES = 2 * 1024 * 1024
 
 interface Variable extends VariableVersion {
   /** Undefined: to be removed. */
@@ -74,6 +81,9 @@ export class RecordStore {
   readonly #state: Pid
   readonly #variables = new Map<string, Variable>()
   #writer: string | undefined
+  #writes = 0
+  /** Number of records whose parts are being written. */
+  #inParts = 0
 
   constructor(cx: Context, state: Pid, loaded: readonly StoredRecord[]) {
     this.#cx = cx
@@ -82,6 +92,11 @@ export class RecordStore {
       const hasParts = parts === undefined ? {} : { parts, loadedHead: head }
       this.#variables.set(name, { ...newVariable(name), version, document, ...hasParts })
     }
+  }
+
+  /** Number of variables that this leader has written. */
+  get writes(): number {
+    return this.#writes
   }
 
   /** As it was loaded, or last put. */
@@ -133,11 +148,20 @@ export class RecordStore {
       if (variable.waiting.length > 0) this.#write(variable)
       else if (variable.document === undefined) this.#variables.delete(name)
     }
+    this.#writeParts(parts, () => this.#set(variable, value, done))
+  }
+
+  #writeParts(parts: Commit['parts'], then: () => void): void {
+    const largest = parts.reduce((most, [, { length }]) => Math.max(most, length), 1)
+    const share = Math.min(SMALL_WRITES_MAX, SMALL_WRITES_BYTES / largest) / ++this.#inParts
     forEach(
       parts,
-      WRITES_MAX,
+      Math.max(WRITES_MAX, Math.floor(share)),
       ([part, content], next) => this.#set(part, content, next),
-      () => this.#set(variable, value, done),
+      () => {
+        this.#inParts--
+        then()
+      },
     )
   }
 
@@ -162,6 +186,7 @@ export class RecordStore {
       if (!outcome.ok) throw new Error(`could not write ${name}: ${outcome.error.message}`)
       if (!outcome.value.changed) throw new Error(`${name} was changed by another scheduler`)
       variable.version = outcome.value.version
+      this.#writes++
       then()
     }
     if (value !== undefined)
