@@ -67,9 +67,9 @@ export class Elements {
 
   set(element: Element): void {
     const { index, state, retry_ms = 0 } = element
-    const before = this.#elements.get(index)?.state
-    if (before !== undefined && before !== 'waiting') this[before]--
-    if (this.#elements.get(index)?.stopped && before === 'failed') this.stopped--
+    const before = this.#elements.get(index)
+    if (before !== undefined && before.state !== 'waiting') this[before.state]--
+    if (before?.stopped && before.state === 'failed') this.stopped--
     if (element.stopped && state === 'failed') this.stopped++
     this.#elements.set(index, element)
     this.#changed.add(index)
@@ -96,8 +96,7 @@ export class Elements {
   /** Gives these elements new attempts, without a pause. */
   reset(isWanted: (element: Element) => boolean): void {
     const wanted = [...this.values()].filter(isWanted).sort((a, b) => a.index - b.index)
-    for (const { retry_ms: _, stopped: __, ...element } of wanted)
-      this.set({ ...element, state: 'waiting', forgiven: element.failures })
+    for (const element of wanted) this.set(forgiven(element))
   }
 
   /**
@@ -142,4 +141,12 @@ export class Elements {
     this.#changed = new Set()
     return changed
   }
+}
+
+function forgiven(element: Element): Element {
+  const { index, task_id, host, failures } = element
+  // It never ran. An array may have 100,000 of these, and the general way is much slower.
+  if (task_id === '') return { index, task_id, host, failures, state: 'waiting' }
+  const { retry_ms: _, stopped: __, ...kept } = element
+  return { ...kept, state: 'waiting', forgiven: failures }
 }

@@ -144,9 +144,12 @@ class Layout {
     }
     const members = keys.size > 0 ? membersByPage(run.members) : new Map()
     const pageAt = (key: number): Page => {
-      const all = Array.from({ length: PAGE_SIZE }, (_, at) => key * PAGE_SIZE + at)
-      const elements = all.flatMap((index) => run.elements.get(index) ?? [])
-      return { tasks: elements, members: members.get(key) ?? [] }
+      const tasks: Element[] = []
+      for (let index = key * PAGE_SIZE; index < (key + 1) * PAGE_SIZE; index++) {
+        const element = run.elements.get(index)
+        if (element !== undefined) tasks.push(element)
+      }
+      return { tasks, members: members.get(key) ?? [] }
     }
     return new Map([...keys].map((key) => [key, pageAt(key)]))
   }

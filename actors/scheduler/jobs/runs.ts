@@ -138,15 +138,20 @@ export function stopElements(run: Run, indexes: readonly number[], nowMs: number
   const open = indexes.filter((at) => (run.elements.get(at)?.state ?? 'waiting') === 'waiting')
   for (const index of open) {
     const task = live.get(index)
-    const last = run.elements.get(index) ?? { index, task_id: '', host: '', failures: 0 }
-    if (task === undefined) run.elements.set(asStopped(run, last))
-    else task.stopped = true
+    const last = run.elements.get(index)
+    if (task !== undefined) task.stopped = true
+    else run.elements.set(last?.task_id ? asStopped(run, last) : stoppedUnstarted(index))
   }
   endIfComplete(run, nowMs)
 }
 
 export function stoppedText({ stopper = 'an operator' }: Run): string {
   return `stopped by ${stopper}`
+}
+
+/** Nothing lists it, so it needs no reason. An array may have 100,000 of these. */
+function stoppedUnstarted(index: number): Element {
+  return { index, task_id: '', host: '', failures: 0, state: 'failed', stopped: true }
 }
 
 function asStopped(run: Run, element: Omit<Element, 'state'>): Element {
