@@ -84,6 +84,8 @@ export class RecordStore {
   #writes = 0
   /** Number of records whose parts are being written. */
   #inParts = 0
+  /** The variables whose writes wait for the end of `together`. */
+  #deferred: Variable[] | undefined
 
   constructor(cx: Context, state: Pid, loaded: readonly StoredRecord[]) {
     this.#cx = cx
@@ -113,6 +115,16 @@ export class RecordStore {
     this.#change(name, undefined, then)
   }
 
+  /** All that `change` does to one record goes into the same write. */
+  together(change: () => void): void {
+    if (this.#deferred !== undefined) return void change()
+    const deferred: Variable[] = []
+    this.#deferred = deferred
+    change()
+    this.#deferred = undefined
+    for (const variable of deferred) this.#write(variable)
+  }
+
   /** Calls `then` when all changes so far are written. */
   whenWritten(name: string, then: () => void): void {
     const variable = this.#variables.get(name)
@@ -125,7 +137,10 @@ export class RecordStore {
     this.#variables.set(name, variable)
     variable.document = document
     variable.waiting.push(then ?? (() => {}))
-    if (!variable.isWriting) this.#write(variable)
+    if (variable.isWriting) return
+    variable.isWriting = true
+    if (this.#deferred === undefined) this.#write(variable)
+    else this.#deferred.push(variable)
   }
 
   #write(variable: Variable): void {
