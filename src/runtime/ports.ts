@@ -40,7 +40,7 @@ export interface TimerOptions {
 
 export interface ClockTimerOptions extends TimerOptions {
   /**
-   * A hint that the timer will probably be cleared before the event loop goes on. It fires at the same time, but
+   * A hint that the timer will probably be cleared within milliseconds. It fires at the same time, but
    * `run` cannot rely on the caller's `AsyncLocalStorage`.
    */
   readonly shortLived?: boolean
@@ -421,9 +421,15 @@ export interface Helper {
  * process can tell what has ended this one.
  */
 export interface CrashNote {
-  /** What the last process was running when it ended, and whether it was killed for hanging there. */
-  readonly previous: { readonly text: string; readonly hasHung: boolean } | undefined
-  /** Notes one line of text while the function runs. With an empty text, nothing is to blame. */
+  /**
+   * What the last process was running when it ended, and whether it was killed for hanging there. It resolves when
+   * the note is open. Nothing is noted before that, or if it rejects.
+   */
+  readonly previous: Promise<{ readonly text: string; readonly hasHung: boolean } | undefined>
+  /**
+   * Notes one line of text while the function runs. With an empty text, nothing is to blame. A disk that hangs does
+   * not stop it.
+   */
   during<T>(text: string, run: () => T): T
   close(): void
 }

@@ -299,7 +299,7 @@ async function mortalWorld() {
       if (previous !== undefined) throw new Error('the process has ended')
       return result
     }
-    const note = { previous, during, close() {} }
+    const note = { previous: Promise.resolve(previous), during, close() {} }
     previous = undefined
     return note
   }

@@ -60,8 +60,10 @@ export class Crashes {
   readonly #host: CrashesHost
   readonly #changed: (name: string) => void
   readonly #serviceVersion: string
-  /** Undefined if the note cannot be opened. Entities then still run, but none is blamed. */
+  /** Without a note, or if it cannot be opened, entities still run, but none is blamed. */
   readonly #note: CrashNote | undefined
+  /** The calls of `sync` that wait for the note of the last process. Undefined once that is read. */
+  #waiting: Array<() => void> | undefined
   /**
    * This node's changes of the list that are not stored yet. A write can succeed although its
    * answer is lost, so each edit must be safe to apply twice.
@@ -77,12 +79,8 @@ export class Crashes {
     this.#host = host
     this.#changed = changed
     this.#serviceVersion = cx.host.env().MESETA_VERSION ?? ''
-    try {
-      this.#note = cx.ports.openCrashNote?.(notePath)
-    } catch (error) {
-      cx.log('warn', `an entity that ends this node will not be named: ${reasonOf(error)}`)
-    }
-    if (this.#note?.previous !== undefined) this.#blame(this.#note.previous)
+    this.#note = cx.ports.openCrashNote?.(notePath)
+    if (this.#note !== undefined) this.#read(this.#note)
   }
 
   /**
@@ -114,6 +112,7 @@ export class Crashes {
    * @param then gets true if the list was read, and the edits, if any, were stored
    */
   sync(then: (isDone: boolean) => void = () => {}): void {
+    if (this.#waiting !== undefined) return void this.#waiting.push(() => this.sync(then))
     const { cx, state } = this.#host
     cx.ask(state, FetchVariable, { name: CRASHES }, stateOptions, (fetched) => {
       if (!fetched.ok) return then(false)
@@ -134,8 +133,26 @@ export class Crashes {
     this.#note?.close()
   }
 
+  #read({ previous }: CrashNote): void {
+    const { cx } = this.#host
+    const waiting: Array<() => void> = []
+    this.#waiting = waiting
+    // The job does not start if this turn throws.
+    previous.catch(() => undefined)
+    cx.job(
+      () => previous,
+      (read) => {
+        if (!read.ok)
+          cx.log('warn', `an entity that ends this node will not be named: ${reasonOf(read.error)}`)
+        else if (read.value !== undefined) this.#blame(read.value)
+        this.#waiting = undefined
+        for (const sync of waiting) sync()
+      },
+    )
+  }
+
   /** Turns the note of the last process into an edit that adds the crash to the list. */
-  #blame({ text, hasHung }: NonNullable<CrashNote['previous']>): void {
+  #blame({ text, hasHung }: NonNullable<Awaited<CrashNote['previous']>>): void {
     const { cx } = this.#host
     const [entity = '', code = '', work = '', what = ''] = text.split('\t')
     const crash = { id: cx.newId(), entity, code, work, what, at_ms: cx.now(), has_hung: hasHung }
