@@ -3,23 +3,16 @@
  * their generation in a file, so that the next process with this login finds them too.
  */
 import { createHash } from 'node:crypto'
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  type Stats,
-  statSync,
-} from 'node:fs'
+import { promises as fs, readFileSync, type Stats } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { basename, dirname, join } from 'node:path'
 import { json } from 'node:stream/consumers'
+import { setTimeout as pause } from 'node:timers/promises'
 import { generationOfBroker } from '../../../protocol/broker-names.ts'
 import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
 import { brokersFileBeside } from '../../../protocol/task-logins.ts'
 import { attempt } from '../../base/attempt.ts'
-import { writeWhole } from '../storage/whole-file.ts'
+import { inOrder } from '../../base/in-order.ts'
 import { addressProblem, hostAndPortOf, splitAddresses } from './address.ts'
 import type { Greeting } from './nats-socket.ts'
 
@@ -38,8 +31,13 @@ interface Known {
 
 const absentMax = 6
 const answerTimeoutMs = 3000
+/** A disk that hangs holds up a connection for no longer than this. */
+const writeTimeoutMs = 1000
 /** Of a server's broker, unless `--port` has moved it. */
 const usualPort = ':4323'
+
+/** The connections of a process share their files. */
+const inTurn = inOrder()
 
 export class KnownBrokers {
   readonly #credentialsFile: string
@@ -93,7 +91,7 @@ export class KnownBrokers {
     if (!this.#followed && !announced.some((each) => this.#given.includes(each))) return
     // A greeting comes before TLS, so it is too weak a reason to give up a generation for good.
     if (generation > this.#generation) await this.#ask(own)
-    if (generation >= this.#generation) this.#note(announced, this.#generation)
+    if (generation >= this.#generation) await this.#note(announced, this.#generation)
   }
 
   /**
@@ -111,12 +109,12 @@ export class KnownBrokers {
     const ask = async (broker: string) => {
       const { generation = 0, servers } = await listAt(broker, this.#certificates())
       const listed = servers.map(({ address, port }) => brokerAt(address, port + 1))
-      if (generation >= this.#generation) this.#note(spelled(listed), generation)
+      if (generation >= this.#generation) await this.#note(spelled(listed), generation)
     }
     await Promise.allSettled(brokers.map(ask))
   }
 
-  #note(brokers: readonly string[], generation: number): void {
+  async #note(brokers: readonly string[], generation: number): Promise<void> {
     const present = [...new Set(brokers)].sort()
     const before = this.#followed
     const isSame = before?.generation === generation
@@ -124,13 +122,18 @@ export class KnownBrokers {
     const others = isSame ? [...before.present, ...before.absent] : []
     const absent = others.filter((each) => !present.includes(each)).slice(0, absentMax)
     this.#known = { authority: this.#authority, generation, given: this.#given, present, absent }
-    // If no file can be written, this process still follows the servers.
+    const known = this.#known
+    const stored = inTurn(() => this.#store(known))
+    await Promise.race([stored, pause(writeTimeoutMs, undefined, { ref: false })])
+  }
+
+  /** If no file can be written, this process still follows the servers. */
+  async #store(known: Known): Promise<void> {
     const [beside = '', inState] = this.#files
     // All who use the login must read it, also if root has written it.
-    const like = attempt(() => statSync(this.#credentialsFile))
-    const isWritten = write(beside, this.#known, { like })
-    if (inState !== undefined && (!isWritten || existsSync(inState)))
-      write(inState, this.#known, { makesDirectory: true })
+    const isWritten = await write(beside, known, { like: await statOf(this.#credentialsFile) })
+    if (inState !== undefined && (!isWritten || (await statOf(inState)) !== undefined))
+      await write(inState, known, { makesDirectory: true })
   }
 
   get #authority(): string {
@@ -192,23 +195,42 @@ function read(file: string): Known | undefined {
   return [known?.given, known?.present, known?.absent].every(Array.isArray) ? known : undefined
 }
 
-function write(
+function statOf(path: string): Promise<Stats | undefined> {
+  return fs.stat(path).catch(() => undefined)
+}
+
+/**
+ * Replaces the file whole, and returns whether it has. Nodes call it when a server fails, so it must not block.
+ * @param like a file whose owner and mode it gets
+ */
+async function write(
   file: string,
   known: Known,
   {
     makesDirectory = false,
     like,
   }: { readonly makesDirectory?: boolean; readonly like?: Stats | undefined },
-): boolean {
+): Promise<boolean> {
   // Several commands may write at once.
   const own = `${file}.${process.pid}`
   try {
-    if (makesDirectory) mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
-    writeWhole(own, `${JSON.stringify(known, undefined, 2)}\n`, 0o600, like)
-    renameSync(own, file)
+    if (makesDirectory) await fs.mkdir(dirname(file), { recursive: true, mode: 0o700 })
+    await fs.rm(own, { force: true })
+    await using handle = await fs.open(own, 'wx', 0o600)
+    await handle.writeFile(`${JSON.stringify(known, undefined, 2)}\n`)
+    if (like !== undefined) {
+      // Only root may give files away.
+      await handle.chown(like.uid, like.gid).catch(() => undefined)
+      await handle.chmod(like.mode)
+    }
+    await handle.sync()
+    await fs.rename(own, file)
+    await using directory = await fs.open(dirname(file))
+    // Some shared folders cannot sync a directory.
+    await directory.sync().catch(() => undefined)
     return true
   } catch {
-    for (const rest of [own, `${own}.new`].filter(existsSync)) rmSync(rest)
+    await fs.rm(own, { force: true }).catch(() => undefined)
     return false
   }
 }

@@ -9,6 +9,7 @@ import { Journal, type JournaledLog } from '../../runtime/inspect/log-journal.ts
 import type { Log, LogLevel } from '../../runtime/ports.ts'
 import { loadPino, loadPinoPretty } from '../on-demand.cjs'
 import { isNoSpace } from '../storage/disk.ts'
+import { patientOutput } from './patient-output.ts'
 
 export interface PinoLogOptions {
   /** Lines below this level are dropped. Default: `info`. */
@@ -19,6 +20,8 @@ export interface PinoLogOptions {
   readonly pretty?: boolean
   /** Fields added to every line, such as the node's name. */
   readonly base?: Readonly<Record<string, unknown>>
+  /** For the log of a node: goes on when a file or a pipe stops taking lines, as when its disk hangs. */
+  readonly outlastsDisk?: boolean
 }
 
 /**
@@ -40,22 +43,31 @@ export function pinoLog(options: PinoLogOptions = {}): Log & JournaledLog {
 }
 
 /** The library is loaded at the first line: a command that logs nothing starts in half the time. */
-function open({ fd = 2, base = {}, pretty = isatty(fd) }: PinoLogOptions): Logger {
+function open({ fd = 2, base = {}, pretty = isatty(fd), outlastsDisk }: PinoLogOptions): Logger {
   const { destination, pino, stdSerializers, symbols } = loadPino() as typeof import('pino')
+  const direct = droppingWhenFull(() => destination({ fd, sync: true }))
+  const notice = (dropped: number): string => {
+    const msg = `dropped ${dropped} lines, because the log's file or pipe took none for too long`
+    return `${pretty ? msg : JSON.stringify({ level: 40, time: Date.now(), ...base, msg })}\n`
+  }
+  const patient = outlastsDisk ? patientOutput(fd, direct, notice) : undefined
   const stream = pretty
-    ? (loadPinoPretty() as typeof import('pino-pretty'))({
-        destination: fd,
-        sync: true,
-        ignore: 'pid',
-        translateTime: 'SYS:HH:MM:ss.l',
-      })
+    ? readable(fd, patient)
     : isJournal(fd)
       ? withPriority(destination({ fd, sync: true }), symbols.needsMetadataGsym)
-      : droppingWhenFull(() => destination({ fd, sync: true }))
+      : (patient ?? direct)
   // The journal decides which lines are logged, and can change the level.
   const serializers = { error: stdSerializers.errWithCause }
   const hooks = { streamWrite: pretty ? withVisibleControls : escapeControls }
   return pino({ level: 'trace', base, serializers, hooks }, stream)
+}
+
+function readable(fd: number, output: DestinationStream | undefined): DestinationStream {
+  const library = loadPinoPretty() as typeof import('pino-pretty')
+  const options = { ignore: 'pid', translateTime: 'SYS:HH:MM:ss.l' }
+  if (output === undefined) return library({ ...options, destination: fd, sync: true })
+  const format = library.prettyFactory(options)
+  return { write: (line) => output.write(format(line)) }
 }
 
 /**

@@ -145,6 +145,7 @@ function named(node: NodeToServe, sharesLog: boolean): NamedNode {
   const name = settings.name || defaultNodeName(module.name, hostname(), isStored)
   const log = pinoLog({
     level,
+    outlastsDisk: true,
     ...(format !== 'auto' && { pretty: format === 'pretty' }),
     ...(sharesLog && { base: { node: name } }),
   })
