@@ -81,7 +81,12 @@ export async function connectActors(options: ActorsConnectOptions = {}): Promise
 }
 
 /** What `meseta join` has stored, unless the program or its environment names a broker or a login. */
-function configured({ ports, servers, credentialsFile, cluster }: ClusterOptions): ClusterOptions {
+export function configured({
+  ports,
+  servers,
+  credentialsFile,
+  cluster,
+}: ClusterOptions): ClusterOptions {
   const { env } = process
   if (ports || servers || credentialsFile || env.MESETA_NATS_URL || env.MESETA_NATS_CREDENTIALS)
     return {}

@@ -1,6 +1,6 @@
 /** Sends documents to the scheduler, and shows what they change. */
 import { hostname } from 'node:os'
-import { ApplyWork, type WorkChange } from '../../protocol/work/index.ts'
+import { ApplyWork, type Finding, type WorkChange } from '../../protocol/work/index.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { callerName } from '../cluster/unix-user.ts'
 import { type Listing, type OutputFormat, renderListing } from '../terminal/listing.ts'
@@ -44,7 +44,7 @@ export async function applyWork(
   // Afterwards, the first new instance may already have taken the room that it needed.
   const explained = rolling.length === 0 ? [] : await explainChanges(client, documents, rolling)
   await sendFiles(client, packed)
-  const sent = await send(client, documents, { plan: false })
+  const sent = await sendDocuments(client, documents, { plan: false })
   const changes = await withNewImages(client, documents, sent, localAuthor())
   const warned = changes.map((change) => {
     const { warnings, findings } =
@@ -68,7 +68,7 @@ export async function planWork(
 }
 
 /** The warnings that are the same before and after the changes are made. */
-async function withWarnings(
+export async function withWarnings(
   client: ClusterClient,
   documents: Partial<WorkloadDocuments>,
   changes: readonly AnsweredChange[],
@@ -85,17 +85,24 @@ export async function dryRun(
   { documents, files }: PackedWork,
 ): Promise<AnsweredChange[]> {
   const unsent = [...new Set(files.map(([, { sha256 }]) => sha256))]
-  const changes = await send(client, documents, { plan: true, unsent })
+  const changes = await sendDocuments(client, documents, { plan: true, unsent })
   return withNewImages(client, documents, await withImageWarnings(client, documents, changes))
 }
 
-async function send(
+export async function sendDocuments(
   client: ClusterClient,
-  documents: Partial<WorkloadDocuments>,
+  documents: object,
   how: { plan: boolean; unsent?: string[] },
 ): Promise<AnsweredChange[]> {
   const apply_work = { work: documents as Record<string, unknown>, ...how, author: localAuthor() }
   const { changes, warnings } = (await callScheduler(client, ApplyWork, { apply_work })).apply_work
+  return withFindings(changes, warnings)
+}
+
+export function withFindings(
+  changes: readonly WorkChange[],
+  warnings: readonly Finding[],
+): AnsweredChange[] {
   return changes.map((change) => {
     const findings = warnings.filter(
       ({ kind, name }) => kind === change.kind && name === change.name,

@@ -3,28 +3,27 @@
 import { accessSync, constants, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { GetRun, GetRunTasks, type RunState, type RunTask } from '../../protocol/work/index.ts'
+import type { RunState, RunTask } from '../../protocol/work/index.ts'
 import { shortName } from '../../protocol/work/names.ts'
 import { codeOf, exitCodes, usage } from '../base/command-error.ts'
+import { poll, realTime } from '../base/time.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
+import { ignoreCodes } from '../cluster/refusals.ts'
 import * as option from '../settings/option.ts'
 import { oneLine, ownCodes } from '../terminal/plain-text.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { hasEnded } from '../workloads/run-result.ts'
 import type { JobDocument } from '../workloads/spec.ts'
-import { advisedName, callScheduler, describeJob, listJobs, unlessMissing } from './client.ts'
-import { isActive, progressText, runSentence } from './job-listings.ts'
+import { advisedName, describeJob, listJobs, unlessMissing } from './client.ts'
+import { progressText, runSentence } from './job-listings.ts'
 import { exactName } from './planning.ts'
 import { fetchResults } from './results.ts'
+import { LOOK_MS, listRunTasks, passing, type RunId, watchRuns } from './runs.ts'
 
-const LOOK_MS = 500
-/** For each run beyond the first, so that a long queue does not keep the scheduler busy. */
-const LOOK_MS_PER_RUN = 5
 /** Between two lines of progress, unless they replace each other on a terminal. */
 const REPORT_MS = 5000
 const FAILURES_SHOWN = 10
 export const timeIsUp = 'the time is up; the work goes on'
-/** Errors that pass when another scheduler or master has taken over. */
-export const passing = ['NO_SCHEDULER', 'TIMEOUT', 'NO_LEADER']
 
 export const resultsSetting = {
   results: option.text(
@@ -37,17 +36,6 @@ export const resultsSetting = {
 export const waitSettings = {
   wait: option.flag('show the progress until the run ends, and exit with its result'),
   ...resultsSetting,
-}
-
-export interface RunId {
-  readonly name: string
-  readonly run: number
-  /** With it, a call never finds the run of a later job with the same name. */
-  readonly id?: string
-}
-
-export function idOfRun(name: string, { number, id }: RunState): RunId {
-  return { name, run: number, id }
 }
 
 export type Described = Awaited<ReturnType<typeof describeJob>>
@@ -76,45 +64,59 @@ export async function waitForRuns(
   { results, timeout_ms = 0 }: WaitOptions,
   terminal: Terminal,
 ): Promise<{ readonly runs: RunState[]; readonly code: number }> {
-  const endMs = deadlineOf(timeout_ms)
   const progress = new Progress(terminal)
   const states = new Map<RunId, RunState>()
   const left = new Set(ids)
   const runs = () => ids.flatMap((id) => states.get(id) ?? [])
   let code: number = exitCodes.ok
   const ended: Array<readonly [RunId, readonly RunTask[]]> = []
-  while (left.size > 0) {
-    try {
-      for (const id of left) {
-        const { run } = (await callScheduler(client, GetRun, { get_run: id })).get_run
-        states.set(id, run)
-        if (isActive(run) || run.stopping) continue
-        const tasks = await tasksOfEnded(client, id, run, results !== '')
-        left.delete(id)
-        ended.push([id, tasks])
-        progress.clear()
-        code = Math.max(code, report(advisedName(client, id.name), run, tasks, terminal))
-      }
-      const active = [...left].map((id) => ({ ...id, state: states.get(id) as RunState }))
-      const shown = active.find(({ state }) => state.state === 'running') ?? active[0]
-      if (shown !== undefined) progress.show(statusLine(shown.name, shown.state, left.size - 1))
-    } catch (error) {
-      if (!passing.includes(codeOf(error))) throw error
-      progress.show('waiting for a scheduler')
-    }
-    if (left.size === 0) break
-    if (performance.now() >= endMs) {
+  const endMs = deadlineOf(timeout_ms)
+  for await (const seen of watchRuns(client, ids, { forMs: endMs - performance.now() })) {
+    const isAnswered = seen.size === left.size
+    for (const [id, run] of seen) {
+      states.set(id, run)
+      if (!hasEnded(run)) continue
+      const tasks = await tasksOfEnded(client, id, run, results !== '', endMs)
+      if (tasks === undefined) continue
+      left.delete(id)
+      ended.push([id, tasks])
       progress.clear()
-      terminal.note(timeIsUp)
-      return { runs: runs(), code: exitCodes.timeout }
+      code = Math.max(code, report(advisedName(client, id.name), run, tasks, terminal))
     }
-    await pause(Math.min(LOOK_MS + LOOK_MS_PER_RUN * (left.size - 1), endMs - performance.now()))
+    const active = [...left].map((id) => ({ ...id, state: states.get(id) as RunState }))
+    const shown = active.find(({ state }) => state?.state === 'running') ?? active[0]
+    if (!isAnswered) progress.show('waiting for a scheduler')
+    else if (shown !== undefined) progress.show(statusLine(shown.name, shown.state, left.size - 1))
+  }
+  if (left.size > 0) {
+    progress.clear()
+    terminal.note(timeIsUp)
+    return { runs: runs(), code: exitCodes.timeout }
   }
   for (const [{ name, run }, tasks] of results === '' ? [] : ended) {
     const directory = ids.length === 1 ? results : join(results, `${shortName(name)}-${run}`)
-    if (!(await fetchResults(client, tasks, directory, terminal))) code ||= exitCodes.failure
+    if (!(await copyResults(client, tasks, directory, terminal))) code ||= exitCodes.failure
   }
   return { runs: runs(), code }
+}
+
+/** Resolves with whether nothing is missing. */
+export async function copyResults(
+  client: ClusterClient,
+  tasks: readonly RunTask[],
+  directory: string,
+  terminal: Terminal,
+): Promise<boolean> {
+  const { incomplete, notes } = await fetchResults(client, tasks, directory)
+  for (const { index, problem } of incomplete.slice(0, FAILURES_SHOWN))
+    terminal.note(`the results of task ${index} are incomplete: ${problem}`)
+  const complete = tasks.length - incomplete.length
+  const share = incomplete.length === 0 ? `${complete}` : `only ${complete} of ${tasks.length}`
+  terminal.note(
+    `the results of ${share} ${tasks.length === 1 ? 'task' : 'tasks'} are in ${directory}`,
+  )
+  for (const note of notes) terminal.note(note)
+  return incomplete.length === 0
 }
 
 export function deadlineOf(timeoutMs: number): number {
@@ -191,10 +193,18 @@ export async function ancestorsOf(
   return found
 }
 
-async function tasksOfEnded(client: ClusterClient, id: RunId, run: RunState, wantsAll: boolean) {
+/** Undefined if no scheduler has answered by `endMs`. */
+async function tasksOfEnded(
+  client: ClusterClient,
+  id: RunId,
+  run: RunState,
+  wantsAll: boolean,
+  endMs: number,
+): Promise<RunTask[] | undefined> {
   if (!wantsAll && run.state === 'finished') return []
-  const get_run_tasks = { ...id, ...(!wantsAll && { state: 'failed' as const }) }
-  return (await callScheduler(client, GetRunTasks, { get_run_tasks })).get_run_tasks.tasks
+  return poll(realTime, { everyMs: LOOK_MS, forMs: endMs - performance.now() }, () =>
+    listRunTasks(client, id, wantsAll ? {} : { state: 'failed' }).catch(ignoreCodes(...passing)),
+  )
 }
 
 function statusLine(name: string, run: RunState, others: number): string {

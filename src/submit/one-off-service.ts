@@ -13,9 +13,9 @@ import type { Terminal } from '../terminal/terminal.ts'
 import { mayComplete } from '../workloads/lifecycle.ts'
 import { describeService, unlessMissing } from './client.ts'
 import { runListing } from './job-listings.ts'
-import { deadlineOf, passing, timeIsUp } from './job-wait.ts'
+import { copyResults, deadlineOf, timeIsUp } from './job-wait.ts'
 import { resolveWorkload } from './names.ts'
-import { fetchResults } from './results.ts'
+import { passing } from './runs.ts'
 import { tasksOfService } from './service-tasks.ts'
 
 const LOOK_MS = 500
@@ -118,7 +118,7 @@ export async function waitForService(
         ? `the service ${name} has completed`
         : `the service ${name} failed: ${run.reason}\nA service is restarted when it fails. To run it only once, write "deploy: { mode: replicated-job }" in its Compose file.`,
     )
-    const isComplete = results === '' || (await fetchResults(client, ended, results, terminal))
+    const isComplete = results === '' || (await copyResults(client, ended, results, terminal))
     const least = run.state === 'finished' && isComplete ? exitCodes.ok : exitCodes.failure
     return Math.max(least, ...ended.map(({ exit_code = 0 }) => exit_code))
   }

@@ -1,4 +1,4 @@
-/** `--results`: copies the files that the tasks of a run have written from their sandboxes. */
+/** Copies the files that the tasks of a run have written from their sandboxes. */
 import { createHash } from 'node:crypto'
 import { constants, createReadStream, existsSync } from 'node:fs'
 import { mkdir, open, readdir, stat } from 'node:fs/promises'
@@ -16,14 +16,12 @@ import { fetchedBy, fetchedRecord, type IsFetched } from '../containers/fetcher/
 import { cutMode, notePathOf, previousPathOf, stampsPathOf } from '../runtime/output-rotation.ts'
 import { readParts } from '../sandbox/sandbox-file.ts'
 import { groupSandboxOf, type Sandbox } from '../sandbox/task-files.ts'
-import type { Terminal } from '../terminal/terminal.ts'
 import { SHARED } from '../workloads/task-info.ts'
 import { findSandbox } from './sandboxes.ts'
 
 const TASKS_AT_ONCE = 16
 /** An agent lists no more entries of a directory. */
 const LISTED_MAX = 10_000
-const PROBLEMS_SHOWN = 10
 const PATHS_SHOWN = 20
 const EXAMPLES_SHOWN = 5
 
@@ -51,36 +49,34 @@ interface Outcome {
   readonly replaced: string[]
 }
 
-/** Fills `directory/INDEX` for each task. Resolves with whether nothing is missing. */
+export interface Fetched {
+  readonly incomplete: ReadonlyArray<{ readonly index: number; readonly problem: string }>
+  /** What was left out or replaced. */
+  readonly notes: string[]
+}
+
+/** Fills `directory/INDEX` for each task. */
 export async function fetchResults(
   client: ClusterClient,
   tasks: readonly RunTask[],
   directory: string,
-  terminal: Terminal,
-): Promise<boolean> {
-  let incomplete = 0
+): Promise<Fetched> {
+  const incomplete: Array<Fetched['incomplete'][number]> = []
   const outcome: Outcome = { omitted: new Map(), written: new Set(), replaced: [] }
   await forEachAtOnce(tasks, TASKS_AT_ONCE, async (task) => {
     try {
       await copyTask(client, task, join(directory, `${task.index}`), outcome)
     } catch (error) {
-      if (++incomplete <= PROBLEMS_SHOWN)
-        terminal.note(
-          `the results of task ${task.index} are incomplete: ${(error as Error).message}`,
-        )
+      incomplete.push({ index: task.index, problem: (error as Error).message })
     }
   })
-  for (const [why, paths] of outcome.omitted)
-    terminal.note(`${omissions[why]}: ${firstOf(paths, PATHS_SHOWN)}`)
-  const complete = tasks.length - incomplete
-  const share = incomplete === 0 ? `${complete}` : `only ${complete} of ${tasks.length}`
-  terminal.note(
-    `the results of ${share} ${tasks.length === 1 ? 'task' : 'tasks'} are in ${directory}`,
+  const notes = [...outcome.omitted].map(
+    ([why, paths]) => `${omissions[why]}: ${firstOf(paths, PATHS_SHOWN)}`,
   )
   const warn = (paths: string[], what: string, advice: string) => {
     if (paths.length === 0) return
     const files = counted(paths.length, 'file')
-    terminal.note(`warning: ${what} ${files}: ${firstOf(paths, EXAMPLES_SHOWN)}. ${advice}`)
+    notes.push(`warning: ${what} ${files}: ${firstOf(paths, EXAMPLES_SHOWN)}. ${advice}`)
   }
   warn(
     outcome.replaced,
@@ -92,7 +88,7 @@ export async function fetchResults(
     'these results are mixed with',
     'Such files may be from another run or attempt. Remove them, or fetch into a new directory.',
   )
-  return incomplete === 0
+  return { incomplete: incomplete.toSorted((a, b) => a.index - b.index), notes }
 }
 
 function firstOf(paths: string[], count: number): string {

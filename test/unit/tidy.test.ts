@@ -58,7 +58,7 @@ test('imports run downward inside src', () => {
   // From the bottom. A folder imports only those before it, and the single files in src.
   const layers =
     `base runtime adapters modules resources settings framework usage sandbox registry firewall containers
-    names security workloads proxy testing bench ui terminal health cluster submit backup engines host
+    names security workloads proxy testing bench ui terminal health cluster submit jobs backup engines host
     cli packages`.split(/\s+/)
   const folderOf = (path: string) => /^src\/([^/]+)\//.exec(path)?.[1]
   // The entry point `meseta/runtime` offers the runtime together with its adapters.

@@ -21,9 +21,9 @@ import {
   unlessMissing,
 } from '../../../submit/client.ts'
 import { isActive } from '../../../submit/job-listings.ts'
-import { idOfRun } from '../../../submit/job-wait.ts'
 import { knownNames, resolveWorkload } from '../../../submit/names.ts'
 import { exactName } from '../../../submit/planning.ts'
+import { idOfRun } from '../../../submit/runs.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { COUNT_MAX } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'

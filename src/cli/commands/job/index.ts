@@ -15,8 +15,8 @@ import {
   timeLimitsText,
   withoutTasks,
 } from '../../../submit/job-listings.ts'
-import { idOfRun } from '../../../submit/job-wait.ts'
 import { exactWorkload } from '../../../submit/names.ts'
+import { idOfRun } from '../../../submit/runs.ts'
 import { printOrWatch, renderFacts, renderJson, renderListing } from '../../../terminal/listing.ts'
 import { oversizeText } from '../../../terminal/task-usage.ts'
 import { timestampWithZone } from '../../../terminal/times.ts'

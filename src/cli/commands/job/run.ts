@@ -1,15 +1,22 @@
 /** The commands that submit work: `job run` and `job start`. */
-import { randomUUID } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import type { Payload } from '../../../../protocol/message.ts'
-import { type RunState, StartJob } from '../../../../protocol/work/index.ts'
+import {
+  type Dependency,
+  KEY_LENGTH_MAX,
+  type RunState,
+  StartJob,
+  type Submission,
+} from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName, shortName } from '../../../../protocol/work/names.ts'
-import { CommandError, codeOf, usage } from '../../../base/command-error.ts'
+import { parseRunId } from '../../../../protocol/work/run-ids.ts'
+import { CommandError, codeOf, exitCodes, usage } from '../../../base/command-error.ts'
 import { shellWord } from '../../../base/input/shell.ts'
 import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import * as option from '../../../settings/option.ts'
 import type { Values } from '../../../settings/settings.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
-import { applyWork, noteWarnings, renderChanges } from '../../../submit/applying.ts'
+import { applyWork, noteWarnings, renderChanges, withWarnings } from '../../../submit/applying.ts'
 import {
   callScheduler,
   describeJob,
@@ -19,23 +26,25 @@ import {
   withConsent,
 } from '../../../submit/client.ts'
 import { runSentence } from '../../../submit/job-listings.ts'
-import {
-  idOfRun,
-  prepareResults,
-  type RunId,
-  waitForRuns,
-  waitSettings,
-} from '../../../submit/job-wait.ts'
-import { packFiles, sendFiles } from '../../../submit/local-files.ts'
+import { prepareResults, waitForRuns, waitSettings } from '../../../submit/job-wait.ts'
+import { type PackedWork, packFiles, sendFiles } from '../../../submit/local-files.ts'
 import { exactWorkload } from '../../../submit/names.ts'
 import { readWork } from '../../../submit/reading.ts'
-import { archiveOf, type FileToSend, fileToSend, sendFile } from '../../../submit/sending.ts'
+import { idOfRun, type RunId, submitRun } from '../../../submit/runs.ts'
+import {
+  archiveOf,
+  type FileToSend,
+  fileToSend,
+  sendFile,
+  withArchive,
+} from '../../../submit/sending.ts'
 import { fromSubmitter, withOwnValues } from '../../../submit/submitter.ts'
 import { documentHints } from '../../../submit/tasks/document.ts'
 import { variablesOf, wordsOf } from '../../../submit/variables.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
-import { PLACEHOLDER, withItem } from '../../../workloads/each-line.ts'
+import type { AnsweredChange } from '../../../workloads/changes.ts'
+import { listOf, PLACEHOLDER, withList } from '../../../workloads/each-line.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
 import { command } from '../../options/command.ts'
 import { checkDependencies, checkParents, dependenciesIn, followRuns } from './after.ts'
@@ -104,6 +113,10 @@ export const runCommand = command({
       'from a script, as with sbatch',
     ],
     [
+      'meseta job run --key invoices-2026-03 --wait bill -- /srv/bill.sh 2026-03',
+      'once, however often this line is repeated',
+    ],
+    [
       'meseta job run --workdir . --inherit-env fit -- python3 fit.py',
       'in this directory of a shared home, with your variables',
     ],
@@ -119,6 +132,7 @@ export const runCommand = command({
     generate_name: option.flag(
       'add a random suffix to the name, so that the submission is a job of its own',
     ),
+    key: option.text('submit once: a repetition with this key gets the same run', 'KEY'),
   },
   unknownOptionHint: {
     ...documentHints,
@@ -131,7 +145,11 @@ export const runCommand = command({
     const isFile = words.length === 0 && options.image === ''
     if (isFile && options.generate_name)
       throw usage('--generate-name: needs a command, because a file names its jobs itself')
-    const name = options.generate_name ? generatedName(stem) : stem
+    const { key } = options
+    // An empty variable in a script must not turn the key off.
+    if ((key === '' && sources.flags.has('--key')) || key.length > KEY_LENGTH_MAX)
+      throw usage(`--key: must have 1 to ${KEY_LENGTH_MAX} characters`)
+    const name = options.generate_name ? generatedName(stem, key) : stem
     const dependencies = isFile ? [] : dependenciesIn(options.after)
     if (dependencies.length > 0 && options.schedule !== '')
       throw usage('--after: a job with a schedule cannot wait for a run')
@@ -147,6 +165,12 @@ export const runCommand = command({
       throw usage('there is nothing to wait for, because no job starts now')
     if (options.print_id && starts.length === 0 && !follows)
       throw usage('--print-id: there is no run, because no job starts now')
+    const isOneRun = starts.length === 1 && Object.keys(given).length === 1
+    if (key !== '' && !isOneRun)
+      throw usage(
+        '--key: needs one job that starts now',
+        'Give each job its own submission and key. To wait for another run, give its id to --after.',
+      )
     if (options.each !== '' && Object.keys(given).length > 1)
       throw usage(`--each needs one job, but ${name} has several`)
     if (options.each !== '' && options.count > 1)
@@ -156,7 +180,7 @@ export const runCommand = command({
       throw usage(
         `--args: ${replace} stands for the line only in a command; read $MESETA_ITEM instead`,
       )
-    const inputs = inputsOf(options, terminal)
+    const inputs = inputsOf(options, terminal, { isReproducible: key !== '' })
     const packed = await packFiles({
       job: Object.fromEntries(
         Object.entries(given).map(([each, document]) => [each, inputs.addTo(document)]),
@@ -167,12 +191,11 @@ export const runCommand = command({
     return withCluster(options, async (client) => {
       if (follows) await checkParents(client, name, job[name] as JobDocument, terminal)
       const awaited = await checkDependencies(client, dependencies, terminal)
-      const byRole = new Map(Object.keys(job).map((each) => [roleOfName(each), each]))
-      for (const each of byRole.values()) await inputs.send(client, each)
-      await sendFiles(client, packed)
       const { overwrite, leave_storage } = options
-      const consent = { from_command: !isFile, overwrite, leave_storage }
-      const changes = await applyWork(withConsent(client, consent), { job })
+      const work = { packed, inputs, starts, after: awaited, isFile, overwrite, leave_storage }
+      const { changes, runs } = await (isOneRun
+        ? submitOne(client, work, key)
+        : applyAll(client, work))
       if (options.print_id) noteWarnings(changes, terminal)
       else if (options.output !== 'json')
         terminal.out(renderChanges(changes, options.output, terminal))
@@ -182,18 +205,25 @@ export const runCommand = command({
         ids.set(shortName(name), id)
         if (options.print_id) terminal.out(`${id}\n`)
       }
-      for (const name of starts) {
-        // With its document, because somebody else may apply another one in between.
-        const run = await startRun(client, {
-          name,
-          document: job[name] as JobDocument,
-          one_off: !isFile,
-          ...(awaited.length > 0 && { after: awaited }),
-        })
-        checkAccepted(name, run)
-        terminal.note(`started run ${run.number} of ${name}${run.reason ? `: ${run.reason}` : ''}`)
-        onId(name, run.id)
-        started.push(idOfRun(name, run))
+      let unlisted: Submission | undefined
+      for await (const { name, submission, isRepeated } of runs) {
+        const { id, run, state } = submission
+        if (run !== undefined) checkAccepted(name, run)
+        if (id === undefined)
+          throw new CommandError('CONFLICT', `the key ${key} was released, so nothing ran`)
+        if (run === undefined)
+          terminal.note(
+            `this key was already submitted: run ${id} is ${state}, and no longer listed`,
+          )
+        else if (isRepeated)
+          terminal.note(`this key was already submitted: ${runSentence(name, run)}`)
+        else
+          terminal.note(
+            `started run ${run.number} of ${name}${run.reason ? `: ${run.reason}` : ''}`,
+          )
+        onId(name, id)
+        if (run === undefined) unlisted = submission
+        else started.push(idOfRun(name, run))
       }
       const keeps_id = options.print_id || options.output === 'json'
       const followed = follows
@@ -203,12 +233,15 @@ export const runCommand = command({
       if (options.output === 'json' && !options.print_id) {
         const withRuns = changes.map((change) => ({
           ...change,
-          run: started.find(({ name }) => shortName(name) === shortName(change.name))?.run,
+          run:
+            started.find(({ name }) => shortName(name) === shortName(change.name))?.run ??
+            parseRunId(unlisted?.id ?? '')?.number,
           id: ids.get(shortName(change.name)),
         }))
         terminal.out(renderChanges(withRuns, options.output, terminal))
       }
       if (typeof followed === 'number') return followed
+      if (waits && unlisted !== undefined) return exitCodeOfUnlisted(unlisted, options.results)
       return waits ? (await waitForRuns(client, started, options, terminal)).code : undefined
     })
   },
@@ -257,6 +290,91 @@ export const startCommand = command({
   },
 })
 
+interface Work {
+  readonly packed: PackedWork<{ readonly job: Readonly<Record<string, JobDocument>> }>
+  readonly inputs: ReturnType<typeof inputsOf>
+  /** The names of the jobs that run now. */
+  readonly starts: readonly string[]
+  readonly after: readonly Dependency[]
+  readonly isFile: boolean
+  readonly overwrite: boolean
+  readonly leave_storage: boolean
+}
+
+interface Started {
+  readonly name: string
+  readonly submission: Submission
+  readonly isRepeated: boolean
+}
+
+interface Submitted {
+  readonly changes: readonly AnsweredChange[]
+  readonly runs: Iterable<Started> | AsyncIterable<Started>
+}
+
+async function submitOne(client: ClusterClient, work: Work, key: string): Promise<Submitted> {
+  const {
+    packed,
+    inputs,
+    starts: [name = ''],
+    after,
+    isFile,
+    overwrite,
+    leave_storage,
+  } = work
+  const request = {
+    name,
+    document: packed.documents.job[name] as JobDocument,
+    from_file: isFile,
+    overwrite,
+    leave_storage,
+    ...(key !== '' && { key }),
+    ...(after.length > 0 && { after: [...after] }),
+  }
+  const files = [...inputs.files, ...packed.files.map(([, file]) => file)]
+  const { submission, isRepeated, changes } = await submitRun(client, request, files)
+  const unchanged: AnsweredChange = {
+    kind: 'job',
+    name: parseRunId(submission.id ?? '')?.name ?? name,
+    change: 'none',
+    fields: [],
+  }
+  return {
+    changes: isRepeated ? [unchanged] : await withWarnings(client, packed.documents, changes),
+    runs: [{ name, submission, isRepeated }],
+  }
+}
+
+/** Stores several jobs, or one that runs later. Each run starts when the caller asks for it. */
+async function applyAll(client: ClusterClient, work: Work): Promise<Submitted> {
+  const { packed, inputs, starts, isFile, overwrite, leave_storage } = work
+  const { job } = packed.documents
+  const byRole = new Map(Object.keys(job).map((each) => [roleOfName(each), each]))
+  for (const each of byRole.values()) await inputs.send(client, each)
+  await sendFiles(client, packed)
+  const consent = { from_command: !isFile, overwrite, leave_storage }
+  const changes = await applyWork(withConsent(client, consent), { job })
+  async function* start(): AsyncGenerator<Started> {
+    for (const name of starts) {
+      // With its document, because somebody else may apply another one in between.
+      const run = await startRun(client, { name, document: job[name] as JobDocument })
+      yield { name, submission: { id: run.id, state: run.state, run }, isRepeated: false }
+    }
+  }
+  return { changes, runs: start() }
+}
+
+/** @throws CommandError NOT_FOUND if its results are wanted */
+function exitCodeOfUnlisted({ id, state }: Submission, results: string): number {
+  if (results !== '')
+    throw new CommandError(
+      'NOT_FOUND',
+      `the results of ${id} cannot be found, because it is no longer listed`,
+      'To run it again, give another key.',
+    )
+  return state === 'finished' ? exitCodes.ok : exitCodes.failure
+}
+
 async function startRun(
   client: ClusterClient,
   start_job: Payload<typeof StartJob>['start_job'],
@@ -265,15 +383,14 @@ async function startRun(
 }
 
 /** Workflow tools name a job after its rule, which may be long or begin with an underscore. */
-function generatedName(given: string): string {
+function generatedName(given: string, key: string): string {
+  // A repeated submission must have the same name.
+  const suffix = key === '' ? randomUUID() : createHash('sha256').update(key).digest('hex')
   const stem =
     shortName(given)
       .replaceAll(/[^\w-]+/g, '-')
       .replace(/^[-_]+/, '') || 'job'
-  return qualifyName(
-    `${stem.slice(0, STEM_LENGTH_MAX)}-${randomUUID().slice(0, 8)}`,
-    roleOfName(given),
-  )
+  return qualifyName(`${stem.slice(0, STEM_LENGTH_MAX)}-${suffix.slice(0, 8)}`, roleOfName(given))
 }
 
 function checkAccepted(name: string, run: RunState): void {
@@ -306,33 +423,28 @@ function jobsIn(path: string, terminal: Terminal): Readonly<Record<string, JobDo
 function inputsOf(
   options: Values<typeof inputSettings> & { readonly results: string },
   terminal: Terminal,
+  manner = { isReproducible: false },
 ) {
   const lines = options.each === '' ? undefined : readList(options.each)
   if (/\.[ct]sv$/i.test(options.each))
     terminal.note(
       `warning: --each reads lines, not a table. A title row, a row of empty cells and each line of a quoted cell become tasks too. To choose the lines, pipe them in: tail -n +2 ${shellWord(options.each)} | meseta job ... --each -`,
     )
-  const list = lines && fileToSend(Buffer.from(`${lines.join('\n')}\n`), 'list.txt', '--each')
-  const archive = options.send.length > 0 ? archiveOf(options.send, options.results) : undefined
-  const files = [archive, list].filter((file): file is FileToSend => file !== undefined)
+  const list = lines && listOf(lines)
+  const archive =
+    options.send.length > 0 ? archiveOf(options.send, options.results, manner) : undefined
+  const files = [archive, list && fileToSend(list.data, 'list.txt', '--each')].filter(
+    (file): file is FileToSend => file !== undefined,
+  )
   return {
+    files,
     isEmpty: files.length === 0,
     async send(client: ClusterClient, name: string): Promise<void> {
       for (const file of files) await sendFile(client, name, file)
     },
     addTo(document: JobDocument): JobDocument {
-      const { fetch = [], each } = document
-      // With an earlier list, the command already refers to the line. Any `{}` left in it is its own.
-      const command =
-        each === undefined ? withItem(document.command, options.replace) : document.command
-      return {
-        ...document,
-        // Last, so that these files replace others of the same name.
-        ...(archive && {
-          fetch: [...fetch.filter((each) => each !== archive.address), archive.address],
-        }),
-        ...(lines && list && { each: list.address, count: lines.length, command }),
-      }
+      const withFiles = withArchive(document, archive)
+      return list === undefined ? withFiles : withList(withFiles, list, options.replace)
     },
   }
 }

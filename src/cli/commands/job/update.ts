@@ -1,10 +1,9 @@
 /** The commands that change a run after its submission: `job update` and `job retry`. */
 import { setTimeout as pause } from 'node:timers/promises'
 import {
-  GetRun,
-  RetryRun,
   type RunSettings,
   type RunState,
+  runSettingNames,
   UpdateRun,
 } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
@@ -15,15 +14,10 @@ import type { Values } from '../../../settings/settings.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { callScheduler, roleSetting } from '../../../submit/client.ts'
 import { isActive, progressText, settingsText } from '../../../submit/job-listings.ts'
-import {
-  idOfRun,
-  prepareResults,
-  type RunId,
-  waitForRuns,
-  waitSettings,
-} from '../../../submit/job-wait.ts'
+import { prepareResults, waitForRuns, waitSettings } from '../../../submit/job-wait.ts'
+import { describeRun, idOfRun, type RunId, retryRun } from '../../../submit/runs.ts'
 import { renderJson } from '../../../terminal/listing.ts'
-import { amount, duration, type Field, integer } from '../../../workloads/fields.ts'
+import { runSettingFields } from '../../../workloads/job-input.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { checkTaskTimeLimit } from './fields.ts'
 import { findJob } from './finding.ts'
@@ -53,20 +47,15 @@ const runSettings = {
 
 /** Undefined if none is given. @throws CommandError USAGE */
 function settingsOf(options: Values<typeof runSettings>): RunSettings | undefined {
-  const read = (name: keyof RunSettings, field: Field<number>) => {
+  const read = (name: keyof RunSettings) => {
     const given = options[`new_${name}`]
     if (given === '') return []
-    const value = field.read(given)
+    const value = runSettingFields[name].read(given)
     if (!value.ok) throw usage(`--${name.replaceAll('_', '-')} ${value.error[0]?.problem}`)
     return [[name, value.value] as const]
   }
   checkTaskTimeLimit(options.new_task_time_limit)
-  const all = [
-    ...read('mem', amount('mem', 1)),
-    ...read('task_time_limit', duration()),
-    ...read('time_limit', duration()),
-    ...read('parallelism', integer(0, 2 ** 32 - 1)),
-  ]
+  const all = runSettingNames.flatMap(read)
   return all.length === 0 ? undefined : Object.fromEntries(all)
 }
 
@@ -136,10 +125,7 @@ export const retryCommand = clusterCommand({
     const id = idOfRun(name, meant)
     const { run } = id
     prepareResults(options)
-    const update_run = settings && { ...id, settings, retry: true }
-    const { run: retried } = update_run
-      ? (await callScheduler(client, UpdateRun, { update_run })).update_run
-      : (await callScheduler(client, RetryRun, { retry_run: id })).retry_run
+    const retried = await retryRun(client, id, settings)
     // Also those that were not given, for somebody who has changed the job and expects its values.
     const own = settingsText({ ...retried.settings, ...settings })
     if (options.output === 'json') terminal.out(renderJson(retried))
@@ -164,7 +150,7 @@ export const retryCommand = clusterCommand({
 async function lastingObstacle(client: ClusterClient, id: RunId): Promise<string | undefined> {
   for (let looks = 0; looks < LOOKS_MAX; looks++) {
     await pause(LOOK_MS)
-    const { run } = (await callScheduler(client, GetRun, { get_run: id })).get_run
+    const run = await describeRun(client, id)
     const obstacle = run.reasons?.find(({ code }) => code === 'FITS_NOWHERE')?.message
     if (obstacle !== undefined || !isActive(run) || run.progress.running) return obstacle
   }

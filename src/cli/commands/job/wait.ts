@@ -5,14 +5,13 @@ import { outputSettings } from '../../../settings/shared-settings.ts'
 import { roleSetting } from '../../../submit/client.ts'
 import { isActive, runListing } from '../../../submit/job-listings.ts'
 import {
-  idOfRun,
   prepareResults,
-  type RunId,
   resultsSetting,
   waitForParents,
   waitForRuns,
 } from '../../../submit/job-wait.ts'
 import { oneOffService, waitForService } from '../../../submit/one-off-service.ts'
+import { idOfRun, type RunId } from '../../../submit/runs.ts'
 import { renderListing } from '../../../terminal/listing.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 import { missedRound, parentStates } from './after.ts'
