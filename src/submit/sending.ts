@@ -15,7 +15,6 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
-import { gzipSync } from 'node:zlib'
 import {
   CHUNK_BYTES,
   SENT_FILE_BYTES_MAX,
@@ -27,6 +26,7 @@ import { CommandError, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import type { JobDocument } from '../workloads/spec.ts'
 import { callScheduler } from './client.ts'
+import { gzipQuickly } from './gzip.ts'
 
 /** Before compression. */
 const PLAIN_BYTES_MAX = 1024 * mebibyte
@@ -108,7 +108,7 @@ export function archiveOf(
       utimesSync(join(stage, name), time, time)
     }
     return fileToSend(
-      gzipSync(tar(stage, names, isReproducible ? WITHOUT_OWNERS : [])),
+      gzipQuickly(tar(stage, names, isReproducible ? WITHOUT_OWNERS : []), SENT_FILE_BYTES_MAX),
       'meseta-files.tar.gz',
       '--send',
     )
