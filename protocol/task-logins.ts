@@ -7,8 +7,8 @@ import Type, { type Static } from 'typebox'
 import { member, validator } from './family.ts'
 import { Uint32 } from './schema.ts'
 
-/** What a login may be for. `reservations` is a framework that may also reserve resources and create volumes. */
-export const loginKinds = ['actors', 'framework', 'reservations'] as const
+/** What a login may be for. `reservations` is a framework that may also reserve resources and create volumes. `jobs` calls the scheduler of services and jobs. */
+export const loginKinds = ['actors', 'framework', 'reservations', 'jobs'] as const
 
 /** Marks a task that has asked for a login. Its agent then tells it how to reach the brokers. */
 export const loginVariable = 'MESETA_LOGIN'
@@ -42,6 +42,8 @@ export const TaskLogin = Type.Object({
   role: Type.String(),
   /** Whether it reaches the other actors of its role. */
   actors: Type.Boolean(),
+  /** Whether it reaches the scheduler and the files on agents. */
+  jobs: Type.Optional(Type.Boolean()),
   /** The id of the framework that it may be. */
   framework: Type.Optional(Type.String()),
   /** The id of the lease that it belongs to. Absent for a task's. */
@@ -80,37 +82,43 @@ export const GetTaskLogins = member(
 
 export const validateLoginsCall = validator([GetTaskLogins], { noun: 'call' })
 
-/** Who a task is for the masters. Without a user, it may not be a framework. */
+/** Who a task is for the masters. Without a user, it may launch no tasks. */
 export interface TaskPrincipal {
   readonly role: string
   readonly user?: string | undefined
   /** Whether its framework may make and remove reservations and volumes in its role. */
   readonly reserves?: boolean
+  /** Whether it may run jobs in its role, and read their files. */
+  readonly jobs?: boolean
 }
 
-/** No part of a role begins with `-`, so this is never mistaken for one. */
+/** No part of a role begins with `-`, so these are never mistaken for one. */
 const reservingSuffix = '/-reservations'
+const jobsSuffix = '/-jobs'
 
 /**
  * `task:ROLE:USER`, the name of its login. Other logins have no colon. The name says all that it may
  * do, so a master needs no list of them.
  */
-export function principalOfTask({ role, user, reserves }: TaskPrincipal): string {
+export function principalOfTask({ role, user, reserves, jobs }: TaskPrincipal): string {
   const escaped = role.replaceAll('%', '%25').replaceAll(':', '%3A')
-  const marked = reserves ? `${escaped}${reservingSuffix}` : escaped
+  const marked = `${escaped}${reserves ? reservingSuffix : ''}${jobs ? jobsSuffix : ''}`
   return ['task', marked, ...(user === undefined ? [] : [user])].join(':')
 }
 
 /** Undefined for any other principal. */
 export function taskOfPrincipal(principal: string | undefined): TaskPrincipal | undefined {
   if (!principal?.startsWith('task:')) return undefined
-  const [, marked = '', ...user] = principal.split(':')
+  const [, whole = '', ...user] = principal.split(':')
+  const jobs = whole.endsWith(jobsSuffix)
+  const marked = jobs ? whole.slice(0, -jobsSuffix.length) : whole
   const reserves = marked.endsWith(reservingSuffix)
   const role = reserves ? marked.slice(0, -reservingSuffix.length) : marked
   return {
     role: role.replaceAll('%3A', ':').replaceAll('%25', '%'),
     user: user.length === 0 ? undefined : user.join(':'),
     ...(reserves && { reserves }),
+    ...(jobs && { jobs }),
   }
 }
 

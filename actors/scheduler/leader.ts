@@ -338,7 +338,11 @@ function start(state: SchedulerState, { loaded, services, jobs, members }: Work)
   if (data.retainedVolumes.size + data.namedStorage.size > 0) state.exclusive.working()
   for (const each of services)
     addWorkload(state, new ServiceWorkload(each, serviceContext(state.services)))
-  for (const each of jobs) addWorkload(state, new JobWorkload(each, state.jobs))
+  for (const each of jobs) {
+    const workload = new JobWorkload(each, state.jobs)
+    addWorkload(state, workload)
+    for (const run of each.runs) state.jobs.submissions.add(workload, run)
+  }
   for (const task of members) logins.add(task)
   for (const [name, { is_new, author }] of secrets.stored)
     if (is_new) beginUpdates(state.services, name, author)

@@ -16,6 +16,7 @@ import { workRestoreCalls } from './restores.ts'
 import { workSecretCalls } from './secrets.ts'
 import { workServiceCalls } from './services.ts'
 import { workStorageCalls } from './storage.ts'
+import { workSubmissionCalls } from './submissions.ts'
 import { workTransferCalls } from './transfers.ts'
 
 export * from './apply.ts'
@@ -37,6 +38,7 @@ export const workCalls = [
   ...workTransferCalls,
   ...workRestoreCalls,
   ...workJobCalls,
+  ...workSubmissionCalls,
   ...workSecretCalls,
   LeaseLogin,
   GetQueue,

@@ -5,6 +5,7 @@
 import { containerName } from '../../../protocol/container-names.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { AgentCall } from '../../../protocol/operator/index.ts'
+import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
@@ -46,7 +47,8 @@ export function admit(
 ): Failure | undefined {
   const permissions = requiredPermissions(state, call, principal)
   const isInTeam = state.access.acls.teams.has(principal ?? '')
-  const inRole = isInTeam ? permissionsForRole(state, call) : []
+  const isTask = taskOfPrincipal(principal) !== undefined
+  const inRole = isInTeam || isTask ? permissionsForRole(state, call) : []
   const access = { ...state.access, acls: inTeamOf(state.access.acls, principal, inRole[0]?.[1]) }
   const denial = refusalOf({ access }, askerOf(principal), [...inRole, ...permissions], cx)
   // Rules for some users refuse an unknown one, but the real cause is that the object is missing.
@@ -92,6 +94,9 @@ function permissionsForRole(state: AgentState, call: AgentCall): Permission[] {
   return [roleOfContainer(state, container_id), ...claimed].map((role) => ['use_role', role])
 }
 
+/** With the login "jobs", a task reads the output and the results of its runs. */
+const callsOfTasks: ReadonlyArray<AgentCall['type']> = ['LIST_FILES', 'READ_FILE', 'FOLLOW_FILE']
+
 export function requiredPermissions(
   state: AgentState,
   call: AgentCall,
@@ -103,6 +108,8 @@ export function requiredPermissions(
   const kind = parent === undefined ? 'standalone' : 'nested'
   const above = userOf(parent)
   const own = command?.user || above
+  if (taskOfPrincipal(principal) !== undefined && !callsOfTasks.includes(call.type))
+    return [['use_operator_api', undefined, 'it is the login of a task']]
   switch (call.type) {
     case 'GET_FLAGS':
       return [['view_flags', undefined]]

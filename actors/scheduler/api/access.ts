@@ -18,7 +18,6 @@ import {
   teamOfRole,
 } from '../../../src/security/acl/index.ts'
 import { because, withRefusals } from '../core/reasons.ts'
-import type { DataState } from '../data/state.ts'
 import type { SeesFramework } from '../placement/held-offers.ts'
 import type { SchedulerState } from '../state.ts'
 import { foreignHostIn } from './foreign-hosts.ts'
@@ -33,17 +32,24 @@ import {
   toRead,
 } from './needs.ts'
 import { refusalOfShares } from './shares.ts'
+import { refusalOfTask } from './task-calls.ts'
 import { lacksOfSettings } from './team-documents.ts'
 import { findingsOf, type Lack, messageOf } from './team-refusals.ts'
 
 const LOGGED_MAX = 10
 
-/** Why the call is refused; undefined if it is allowed. Lists are filtered instead, by `maySee`. */
+/**
+ * Why the call is refused; undefined if it is allowed. Lists are filtered instead, by `maySee`.
+ * @param given differs from `call` if that is its application (submitting.ts)
+ */
 export function refusalOfCall(
   state: SchedulerState,
   caller: Caller,
   call: WorkCall,
+  given = call,
 ): Failure | undefined {
+  const ofTask = refusalOfTask(caller.principal, call)
+  if (ofTask !== undefined) return ofTask
   const [guarded, asker] = asked(caller)
   // First, so that the answer does not tell what exists in another role.
   const inRoles = namesIn(call).map((name): Permission => ['use_role', roleOf(caller, name)])
@@ -55,11 +61,11 @@ export function refusalOfCall(
     ])
   }
   // Before the other checks, whose work grows with the size of the documents.
-  const full = isInTeam(caller) && refusalOfShares(state, caller.acls, call)
+  const full = isInTeam(caller) && refusalOfShares(state, caller.acls, [...new Set([call, given])])
   if (full) return withRefusals(full, [because('SHARE_EXCEEDED', full.message)])
   const isOwn = (name: string) => mayUse(caller, name)
   const taken = isInTeam(caller) ? foreignHostIn(state.services, caller, call, isOwn) : undefined
-  const other = refusalOfNeeds(state.data, caller, call)
+  const other = refusalOfNeeds(state, caller, call)
   if (taken === undefined) return other
   const refusal = failure('DENIED', { principal: caller.principal, action: taken })
   const others = (other?.details as RefusalDetails | undefined)?.refusals ?? []
@@ -70,7 +76,11 @@ export function refusalOfCall(
   ])
 }
 
-function refusalOfNeeds(state: DataState, caller: Caller, call: WorkCall): Failure | undefined {
+function refusalOfNeeds(
+  state: SchedulerState,
+  caller: Caller,
+  call: WorkCall,
+): Failure | undefined {
   const refused: Refused[] = []
   for (const each of refusedNeeds(state, caller, call)) {
     const isHidden = each.present !== undefined && !maySee(caller, each.present)
@@ -103,9 +113,14 @@ interface Refused {
 }
 
 /** Lazy, because each refusal is logged. */
-function* refusedNeeds(state: DataState, caller: Caller, call: WorkCall): Generator<Refused> {
+function* refusedNeeds(state: SchedulerState, caller: Caller, call: WorkCall): Generator<Refused> {
   let count = 0
-  for (const [subject, needs, present] of needsOfCall(state, caller, call)) {
+  for (const [subject, needs, present] of needsOfCall(
+    state.data,
+    state.jobs.submissions,
+    caller,
+    call,
+  )) {
     const acls = inTeamOf(caller.acls, caller.principal, roleOfSubject(caller, subject))
     const [inRole, asker] = asked({ ...caller, acls })
     for (const need of needs) {
@@ -124,7 +139,8 @@ function lackOf(caller: Caller, { subject, need, refusal }: Refused): Omit<Lack,
   const place = field === undefined ? subject : `${subject}.${field}`
   const mayNot = `${place}: ${caller.principal} may not`
   const isOfTask = action === 'run_tasks' || action === 'mount_host_paths'
-  if (!isInTeam(caller) || !isOfTask) return { line: `${place}: ${refusal.message}` }
+  if (!caller.acls.teams.has(caller.principal) || !isOfTask)
+    return { line: `${place}: ${refusal.message}` }
   const team = teamOfRole(caller.acls, roleOfSubject(caller, subject))
   const rule =
     'ask an administrator for a rule for mount_host_paths with that path ("meseta acl set")'
@@ -196,6 +212,6 @@ function roleOfSubject(caller: Caller, subject: string): string {
 }
 
 function asked({ acls, principal }: Caller) {
-  // The broker lets only operators call the scheduler.
+  // The broker lets only operators and tasks call the scheduler.
   return [{ access: { acls, authenticate: true } }, { principal, kind: 'operator' }] as const
 }

@@ -2,6 +2,7 @@
 
 import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { Finding, WorkCall } from '../../../protocol/work/index.ts'
 import {
   inRole,
@@ -21,12 +22,13 @@ import { because, invalid, withRefusals } from '../core/reasons.ts'
 import type { Core } from '../core/state.ts'
 import type { Caller } from './handlers.ts'
 
-/** A login has the role of its default team, unless one of its teams is the default role. */
+/** A login has the role of its default team, unless one of its teams is the default role. A task has its own. */
 export function namespacesFor({ roles }: Core, caller: Caller | undefined): Namespaces {
-  const team = caller?.acls.teams.get(caller.principal) ?? []
+  const ofTask = taskOfPrincipal(caller?.principal)?.role
+  const team = ofTask === undefined ? (caller?.acls.teams.get(caller.principal) ?? []) : [ofTask]
   const login_role = team.includes(roles.main)
     ? undefined
-    : caller && defaultTeamOf(caller.acls, caller.principal)
+    : (ofTask ?? (caller && defaultTeamOf(caller.acls, caller.principal)))
   return { default_role: roles.main, ...(login_role !== undefined && { login_role }) }
 }
 

@@ -1,9 +1,11 @@
 /** The permissions that each call needs. access.ts checks them. */
+import { principalOfTask, taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import { type WorkCall, workJobCalls } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'
 import {
   type Acls,
+  actionsOfJobs,
   decide,
   isPublicMount,
   type Permission,
@@ -11,6 +13,7 @@ import {
   permissionsToReserve,
   teamOfRole,
 } from '../../../src/security/acl/index.ts'
+import { isRoleOfTeam } from '../../../src/security/acl/teams.ts'
 import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
 import {
   claimsOfService,
@@ -33,6 +36,8 @@ import { usersOf } from '../data/holders.ts'
 import { usersOfStorage } from '../data/mounts.ts'
 import type { DataState } from '../data/state.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
+import { hashOfKey } from '../jobs/keys.ts'
+import { type Submissions, scopeOf } from '../jobs/submissions.ts'
 import { jobOf } from '../jobs/workload.ts'
 import { usersOfSecrets } from '../secrets/store.ts'
 import { documentOf, revertTarget } from '../services/updates/versions.ts'
@@ -66,8 +71,9 @@ export function roleOf({ defaultRole }: Caller, name: string): string {
   return roleOfName(name) ?? defaultRole
 }
 
+/** A task in a team's role is treated as a member: it shares the team's jobs, and its limits. */
 export function isInTeam({ acls, principal }: Caller): boolean {
-  return acls.teams.has(principal)
+  return acls.teams.has(principal) || isRoleOfTeam(acls, taskOfPrincipal(principal)?.role)
 }
 
 /** The user that the tasks of a login have in a team's role, unless they name one. */
@@ -96,12 +102,28 @@ export function existing(workload: Workload): ExistingWorkload {
 }
 
 /** The permissions of a call, by service or job, as in `job.backup`. */
-export function needsOfCall(state: DataState, caller: Caller, call: WorkCall): SubjectNeeds[] {
+export function needsOfCall(
+  state: DataState,
+  submissions: Submissions,
+  caller: Caller,
+  call: WorkCall,
+): SubjectNeeds[] {
   const needs = new Needs(state, caller, otherDocumentOf(state, call))
   const { toRead, toStart, toStop } = needs
   const [name = ''] = namesIn(call)
   const [service, job] = [serviceOf(state, name), jobOf(state, name)]
+  const withKey = (key: string) => submissions.listed(hashOfKey(scopeOf(name), key))?.workload
   switch (call.type) {
+    case 'GET_SUBMISSION':
+      return of(withKey(call.get_submission.key), toRead)
+    case 'GET_OWNED_RUNS':
+      return []
+    case 'RELEASE_RUNS': {
+      // It keeps a submission in the role from running.
+      const inRole: Need = [['register_frameworks', roleOf(caller, name)]]
+      const ofRuns = call.release_runs.keys.flatMap((key) => of(withKey(key), toStop))
+      return [[`job.${name}`, [inRole]], ...ofRuns]
+    }
     case 'APPLY_WORK':
       return needs.toApply(documentsOf(call))
     case 'GET_FILE':
@@ -340,7 +362,9 @@ export function toRead(caller: Caller, { owner, tasks }: ExistingWorkload): Need
 }
 
 function toLaunch(roles: WorkloadRoles, caller: Caller, wanted: GuardedFields): Need[] {
-  const hasStorage = usesStorage(wanted)
+  // Whoever gave a task its login was allowed storage (`toGiveJobsLogin`).
+  const isTask = taskOfPrincipal(caller.principal) !== undefined
+  const hasStorage = usesStorage(wanted) && !isTask
   const needs: Need[] = [
     ...toStartTask(caller, wanted),
     // The role also decides which secrets a task gets.
@@ -352,10 +376,28 @@ function toLaunch(roles: WorkloadRoles, caller: Caller, wanted: GuardedFields): 
   if (hasStorage) needs.push(...toCreate(roles))
   if (wanted.login?.includes('reservations'))
     needs.push(...permissionsToReserve(roles.main).map((each): Need => [each, 'login']))
+  if (wanted.login?.includes('jobs') && !isTask)
+    needs.push(...toGiveJobsLogin(roles, caller, wanted))
   // It preempts the tasks of any other service or job in its role.
   if (wanted.class === 'preferred' && !isInTeam(caller))
     needs.push([['teardown_frameworks', undefined, 'it can end the tasks of others'], 'class'])
   return needs
+}
+
+/** All that the login lets a task do. No rule applies to the task itself. */
+function toGiveJobsLogin(roles: WorkloadRoles, caller: Caller, wanted: GuardedFields): Need[] {
+  const own = wanted.image_user === true ? 'root' : wanted.user || caller.defaultUser
+  const permissions: Permission[] = [
+    ...actionsOfJobs.map((action): Permission => [action, own]),
+    ['register_frameworks', roles.main],
+    ['register_frameworks', roles.storage],
+    ...toCreate(roles).map(([permission]) => permission),
+  ]
+  // Tasks with the same role and user have one principal, and so each other's jobs.
+  const reserves = wanted.login?.includes('reservations') === true
+  const principal = principalOfTask({ role: roles.main, user: own, reserves, jobs: true })
+  if (!isInTeam(caller)) permissions.push(['teardown_frameworks', principal])
+  return permissions.map((permission) => [permission, 'login'])
 }
 
 function toCreate({ storage: role }: WorkloadRoles): Need[] {
@@ -389,6 +431,7 @@ function pathOf(volume: string): string {
 /** The agent mounts any path with the rights of root. So without a rule for the path, it takes those. */
 function toMount({ acls, principal }: Caller, volume: string): Permission {
   const permission = permissionForHostPath(pathOf(volume))
+  if (taskOfPrincipal(principal) !== undefined) return permission
   const [, path] = permission
   const isOpen = acls.permissive !== false || !acls.rules.has('mount_host_paths')
   return isOpen && decide(acls, principal, 'mount_host_paths', path) === undefined

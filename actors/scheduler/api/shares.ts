@@ -14,6 +14,7 @@ import {
   hasSeveralTeams,
   sumByTeam,
 } from '../../../src/security/acl/team-shares.ts'
+import { differences } from '../../../src/workloads/differences.ts'
 import { hasNamedPorts } from '../../../src/workloads/network.ts'
 import { claimsOfService } from '../../../src/workloads/route-claims.ts'
 import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
@@ -25,8 +26,10 @@ import type { DataState } from '../data/state.ts'
 import { addsFile, type FilesState, makeRoom, STORED_BYTES_MAX } from '../files/sent-files.ts'
 import { otherDocumentOf } from '../jobs/changes.ts'
 import { isActive, type Job } from '../jobs/job.ts'
+import { hashOfKey } from '../jobs/keys.ts'
 import { PENDING_MAX } from '../jobs/reconciler.ts'
-import { jobOf, jobWorkloads } from '../jobs/workload.ts'
+import { KEYS_MAX, scopeOf } from '../jobs/submissions.ts'
+import { type JobsState, jobOf, jobWorkloads } from '../jobs/workload.ts'
 import { addresses } from '../names/addresses.ts'
 import {
   TOTAL_BYTES_MAX as SECRETS_BYTES,
@@ -48,6 +51,7 @@ const FREE_ENV_BYTES = 256
 interface Stores extends Core {
   readonly data: DataState
   readonly files: FilesState
+  readonly jobs: JobsState
   readonly secrets: SecretsState
 }
 
@@ -137,6 +141,13 @@ const documents: Kind = {
         const { name, env = {} } = call.start_job
         return [[name, sizeOf(otherDocumentOf(state, call)) + sizeOfEnv(env)]]
       }
+      case 'SUBMIT_RUN': {
+        // Earlier runs keep the document that it replaces.
+        const { name, document, env = {} } = call.submit_run
+        const present = jobOf(state, name)?.document.document
+        const isOther = present !== undefined && differences(present, document).length > 0
+        return [[name, (isOther ? sizeOf(document) : 0) + sizeOfEnv(env)]]
+      }
       case 'UPDATE_RUN': {
         // A run that shares its document gets a copy.
         const { name, run } = call.update_run
@@ -180,6 +191,12 @@ const tasks: Kind = {
     ),
   ],
   added(state, call) {
+    if (call.type === 'SUBMIT_RUN') {
+      const { name, document } = call.submit_run
+      const present = jobOf(state, name)?.document
+      const active = present ? activeDocuments(present) : []
+      return [[name, tasksOfRuns([...active, document as JobDocument]) - tasksOfRuns(active)]]
+    }
     const job = call.type === 'START_JOB' ? jobOf(state, call.start_job.name)?.document : undefined
     if (job === undefined) return instances.added(state, call)
     const active = activeDocuments(job)
@@ -189,12 +206,26 @@ const tasks: Kind = {
   advice: () => 'Lower the count or scale.max of services, or stop runs that wait.',
 }
 
+/** A listed run with a key counts among the documents. */
+const keys: Kind = {
+  what: 'keys of runs that are no longer listed',
+  capacity: () => ({ total: KEYS_MAX, reserved: KEYS_MAX / 2 }),
+  held: ({ jobs }) =>
+    [...jobs.submissions.former.countByRole].map(([role, count]) => [role && `${role}/`, count]),
+  added(state, call) {
+    const { name = '', unknown = 0 } = keysIn(state, call) ?? {}
+    return [[name, unknown]]
+  },
+  advice: () => 'Each ends after a day. Put more tasks into one run.',
+}
+
 const kinds: readonly Kind[] = [
   files,
   secrets,
   documents,
   roles,
   tasks,
+  keys,
   {
     what: 'addresses for the names of services and instances',
     capacity: () => addresses,
@@ -216,12 +247,21 @@ const kinds: readonly Kind[] = [
   },
 ]
 
-export function refusalOfShares(state: Stores, acls: Acls, call: WorkCall): Failure | undefined {
+/** @param calls the parts of one request */
+export function refusalOfShares(
+  state: Stores,
+  acls: Acls,
+  calls: readonly WorkCall[],
+): Failure | undefined {
+  // A team whose share is full must still learn that it has submitted a run.
+  if (calls.some((call) => keysIn(state, call)?.unknown === 0)) return undefined
   const byRole = (amounts: Amounts): Holdings =>
     amounts.map(([name, amount]) => [roleOf(state, name), amount])
   for (const kind of hasSeveralTeams(acls) ? kinds : [files, secrets, documents]) {
     // What one document gives up does not pay for another: a revert may bring it back.
-    const growth = kind.added(state, call).filter(([, amount]) => amount > 0)
+    const growth = calls
+      .flatMap((call) => kind.added(state, call))
+      .filter(([, amount]) => amount > 0)
     for (const [team, wanted] of sumByTeam(acls, byRole(growth))) {
       if (team === undefined) continue
       const allowance = () => allowanceOf(acls, team, kind.capacity(acls), byRole(kind.held(state)))
@@ -238,6 +278,17 @@ export function refusalOfShares(state: Stores, acls: Acls, call: WorkCall): Fail
     }
   }
   return undefined
+}
+
+/** Undefined if the call has no key. */
+function keysIn({ jobs }: Stores, call: WorkCall) {
+  const count = (name: string, all: readonly string[]) => {
+    const unknown = all.filter((key) => !jobs.submissions.knows(hashOfKey(scopeOf(name), key)))
+    return { name, unknown: unknown.length }
+  }
+  if (call.type === 'RELEASE_RUNS') return count(call.release_runs.name, call.release_runs.keys)
+  if (call.type !== 'SUBMIT_RUN' || call.submit_run.key === undefined) return undefined
+  return count(call.submit_run.name, [call.submit_run.key])
 }
 
 function allReserved(total: number): Capacity {

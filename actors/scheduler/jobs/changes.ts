@@ -17,6 +17,7 @@ import type { Job, Run } from './job.ts'
 import { storable } from './records.ts'
 import { addRun, endRun } from './runs.ts'
 import { followThrottle } from './settings.ts'
+import { problemOfOwned } from './submissions.ts'
 import {
   type JobsState,
   JobWorkload,
@@ -35,7 +36,8 @@ export function jobRefusals(state: JobsState, jobs: JobDocuments): Finding[] {
   const ofInputs = Object.entries(jobs).flatMap(([name, document]) =>
     refusalAbout(
       { kind: 'job', name },
-      maybe('FILE_MISSING', problemOfInputs(state.files, name, document)),
+      maybe('NAME_IN_USE', problemOfOwned(state, name)) ??
+        maybe('FILE_MISSING', problemOfInputs(state.files, name, document)),
     ),
   )
   if (cycle === undefined) return ofInputs

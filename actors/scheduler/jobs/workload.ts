@@ -33,6 +33,7 @@ import { runsBeyondKeep } from './retention.ts'
 import { preemptRun, type TaskEnd, taskEnded, timesPreempted } from './runs.ts'
 import { documentOfTask } from './settings.ts'
 import { groupName, heldWork, preemptionsOf, progressOf } from './status.ts'
+import { ownedRunOf, type Submissions } from './submissions.ts'
 import { storedUsage } from './task-usage.ts'
 
 /** How long a run stays listed after somebody has asked for it. */
@@ -40,10 +41,11 @@ const WATCHED_MS = 60_000
 /** How long a retry waits for room on another host than the one where it has failed. */
 const OTHER_HOST_MS = 60_000
 
-/** The part that runs jobs. Each has its own record (job.ts), and they share nothing else. */
+/** The part that runs jobs. Each has its own record (job.ts). */
 export interface JobsState extends Core {
   readonly files: FilesState
   readonly placement: PlacementState
+  readonly submissions: Submissions
 }
 
 export class JobWorkload implements Workload {
@@ -82,6 +84,7 @@ export class JobWorkload implements Workload {
 
   decide({ nowMs }: EvaluationContext): Plan {
     const { pending, kills, nextEvaluationMs } = decide(this.document, this.#context(nowMs))
+    this.#state.submissions.review(this)
     return {
       groups: [...pending].map(([run, missing]) => this.#group(run, missing)),
       kills,
@@ -111,7 +114,10 @@ export class JobWorkload implements Workload {
             ...awaitedNumbers(child, job.name),
           ]),
         )
-        return unseen.has(run.number) || nowMs < (this.#watchedMs.get(run) ?? 0) + WATCHED_MS
+        const isWatched = nowMs < (this.#watchedMs.get(run) ?? 0) + WATCHED_MS
+        return (
+          unseen.has(run.number) || isWatched || !this.#state.submissions.tryToForget(this, run)
+        )
       },
     }
   }
@@ -160,11 +166,16 @@ export class JobWorkload implements Workload {
   }
 
   sentFiles(): string[] {
-    return this.#filesOf(this.#keptRuns())
+    return this.#isReleased() ? [] : this.#filesOf(this.#keptRuns())
   }
 
   spareFiles(): string[] {
-    return this.#filesOf(runsBeyondKeep(this.document))
+    return this.#filesOf(this.#isReleased() ? this.document.runs : runsBeyondKeep(this.document))
+  }
+
+  #isReleased(): boolean {
+    const run = ownedRunOf(this.document)
+    return run?.keyed?.released_ms !== undefined && !isActive(run)
   }
 
   #keptRuns(): Run[] {

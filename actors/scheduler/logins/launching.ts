@@ -183,14 +183,16 @@ interface LoginRequest {
 export function wantedLogin(request: LoginRequest): WantedLogin {
   const { name, kinds, role, user, holder, bringsLogin } = request
   const actors = kinds.includes('actors')
-  if (!kinds.includes('framework')) return { role, user, actors }
+  const jobs = kinds.includes('jobs') && { jobs: true }
+  if (!kinds.includes('framework')) return { role, user, actors, ...jobs }
   const reserves = kinds.includes('reservations')
   // The principal of a framework cannot change, so other rights make another framework.
-  const identity = JSON.stringify([...holder, user, ...(reserves ? ['reservations'] : [])])
+  const rights = kinds.filter((kind) => kind === 'reservations' || kind === 'jobs')
+  const identity = JSON.stringify([...holder, user, ...rights])
   // The digest comes first, because commands accept the start of an id.
   const digest = createHash('sha256').update(identity).digest('hex').slice(0, 20)
   const framework = `${digest}${bringsLogin ? '_' : '-'}${shortName(name).slice(0, 40)}`
-  return { role, user, actors, reserves, framework }
+  return { role, user, actors, reserves, framework, ...jobs }
 }
 
 export function loginVariables(

@@ -49,7 +49,10 @@ const run = clusterCommand({
   shared: roleSetting,
   own: {
     user: option.text("user of its tasks (default: your team's, else the scheduler's)", 'USER'),
-    login: option.list('what else the login is for: reservations (and volumes), or actors', 'KIND'),
+    login: option.list(
+      'what else the login is for: reservations (and volumes), actors or jobs',
+      'KIND',
+    ),
   },
   async run({ client, options, operands: [name = '', ...rest], terminal }) {
     const words = rest[0] === '--' ? rest.slice(1) : rest

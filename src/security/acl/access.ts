@@ -95,13 +95,17 @@ export function mayDo(
  * allowed that much, so no rule applies, and none can give it more.
  */
 function mayTaskDo(
-  { role, user, reserves = false }: TaskPrincipal,
+  { role, user, reserves = false, jobs = false }: TaskPrincipal,
   action: Asked,
   object: string | undefined,
   reservedFor: string | undefined,
 ): boolean {
   if (user === undefined) return false
-  if (action === 'run_tasks') return object === objectOf(action, user)
+  const own = objectOf('run_tasks', user)
+  // Root can become any user, and its jobs get the default one.
+  if (jobs && actionsOfJobs.includes(action))
+    return object === own || (own === 'root' && object !== undefined)
+  if (action === 'run_tasks') return object === own
   const isForReserving = permissionsToReserve(role).some(([each]) => each === action)
   if (isForReserving) return reserves && (reservedFor ?? object) === role
   return object === role && ofOwnRole.includes(action)
@@ -117,6 +121,9 @@ export function permissionsToReserve(role: string): Permission[] {
     ['destroy_volumes', undefined, undefined, role],
   ]
 }
+
+/** What a login with `jobs` may do with the tasks of its user. */
+export const actionsOfJobs: readonly Asked[] = ['run_tasks', 'view_tasks', 'access_sandboxes']
 
 const ofOwnRole: readonly Asked[] = ['use_role', 'register_frameworks', 'view_roles', 'get_quotas']
 

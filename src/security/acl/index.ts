@@ -3,6 +3,7 @@ export {
   type Access,
   type Asked,
   type Asker,
+  actionsOfJobs,
   denied,
   inTeamOf,
   type May,

@@ -1,7 +1,7 @@
 /**
  * The accounts and credentials of tasks (protocol/task-logins.ts). The account is what confines a task:
  * the actors of a role share one, and any other login has its own. It imports only the subjects of its
- * frameworks, so nothing else of the cluster exists there.
+ * frameworks and jobs, so nothing else of the cluster exists there.
  */
 import { createHash } from 'node:crypto'
 import { subjects } from '../../../protocol/subjects.ts'
@@ -21,7 +21,7 @@ export interface Issuer {
 }
 
 export interface WantedLogin extends Omit<TaskLogin, 'key' | 'issuer'> {
-  /** The only user that its framework may run tasks as. */
+  /** The only user that its framework and its jobs may run tasks as. */
   readonly user: string
   readonly reserves?: boolean
 }
@@ -39,6 +39,7 @@ export function issueTaskLogin(
   const name = principalOfTask({
     role: login.role,
     ...(login.framework !== undefined && { user, reserves }),
+    ...(login.jobs && { user, jobs: true }),
   })
   const claims = { name, key, account: accountOf(login), expiresMs: undefined }
   const permissions = permissionsOf(cluster, login)
@@ -55,12 +56,16 @@ export function accountsOfTasks(
   const valid = logins.filter((login) => login.issuer === issuer)
   return [...Map.groupBy(valid, accountOf)].map(([key, own]) => {
     const frameworks = [...new Set(own.flatMap(({ framework }) => framework ?? []))].sort()
+    const services = [
+      ...(frameworks.length > 0 ? servicesOfFrameworks(cluster, frameworks) : []),
+      ...(own.some(({ jobs }) => jobs) ? servicesOfJobs(cluster) : []),
+    ]
     return {
       name: 'tasks',
       key,
       signingKeys: own.map((login) => login.key).sort(),
-      ...(frameworks.length > 0 && {
-        imports: { ...offeredTo(cluster, frameworks), from: issuer },
+      ...(services.length > 0 && {
+        imports: { services, streams: streamsOfFrameworks(cluster, frameworks), from: issuer },
       }),
       revocations: {},
     }
@@ -76,18 +81,27 @@ export function accountOf({ issuer, role, actors, key }: TaskLogin): string {
   return publicKeyFrom('A', createHash('sha256').update(`${issuer} ${owner}`).digest())
 }
 
-function offeredTo(cluster: string, frameworks: readonly string[]) {
+function servicesOfFrameworks(cluster: string, frameworks: readonly string[]): string[] {
   const of = subjects(cluster)
-  return {
-    services: [of.masterCall, ...frameworks.map(of.frameworkCall)],
-    streams: [of.events('leader'), ...frameworks.map(of.frameworkEvent)],
-  }
+  return [of.masterCall, ...frameworks.map(of.frameworkCall)]
+}
+
+function streamsOfFrameworks(cluster: string, frameworks: readonly string[]): string[] {
+  const of = subjects(cluster)
+  return frameworks.length > 0 ? [of.events('leader'), ...frameworks.map(of.frameworkEvent)] : []
+}
+
+function servicesOfJobs(cluster: string): string[] {
+  return [subjects(cluster).workCall, `${cluster}.agent.*.call`]
 }
 
 /** The account has no way to the cluster's other services. With these, the broker says so. */
-function permissionsOf(cluster: string, { framework }: TaskLogin): Permissions {
+function permissionsOf(cluster: string, { framework, jobs }: TaskLogin): Permissions {
   const { masterCall, frameworkCalls } = subjects(cluster)
-  const open = framework === undefined ? [] : [masterCall, frameworkCalls]
+  const open = [
+    ...(framework === undefined ? [] : [masterCall, frameworkCalls]),
+    ...(jobs ? servicesOfJobs(cluster) : []),
+  ]
   const deny = sharedSubjects(cluster).services.filter((subject) => !open.includes(subject))
   // In a shared account, another task could otherwise pose as the master.
   return { publish: ['>'], subscribe: ['>'], deny: [...deny, `${cluster}.framework.*.event`] }

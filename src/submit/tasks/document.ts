@@ -45,7 +45,7 @@ export const documentSettings = {
     'NAME',
   ),
   login: option.list(
-    'give the tasks a login in their role: actors, framework or reservations',
+    'give the tasks a login in their role: actors, framework, reservations or jobs',
     'KIND',
   ),
 }

@@ -199,7 +199,7 @@ function applies(fields, permissions) {
   const none = new Map()
   const state = { workloads: none, retainedVolumes: none, namedStorage: none, roles: { main: '*' } }
   const caller = { principal: 'ann', acls, defaultUser: 'root', defaultRole: '*' }
-  const needed = needsOfCall(state, caller, call).flatMap(([, each]) => each)
+  const needed = needsOfCall(state, undefined, caller, call).flatMap(([, each]) => each)
   return (
     needed.every(([permission]) => may(permission)) && lacksOfSettings(call, acls, '*').length === 0
   )

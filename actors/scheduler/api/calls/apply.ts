@@ -1,6 +1,8 @@
 /** Applies documents, or tells what they would change. */
 
-import type { Finding, Reason } from '../../../../protocol/work/index.ts'
+import type { Failure } from '../../../../protocol/errors.ts'
+import { err, ok, type Result } from '../../../../protocol/result.ts'
+import type { Finding, Reason, WorkCall, WorkChange } from '../../../../protocol/work/index.ts'
 import { boundsOf } from '../../../../src/workloads/linux-spec.ts'
 import { tasksOf } from '../../../../src/workloads/parts.ts'
 import type {
@@ -31,77 +33,95 @@ import type { SchedulerState } from '../../state.ts'
 import { maySee } from '../access.ts'
 import { ownerRefusals, ownerWarnings } from '../file-owners.ts'
 import { formerDefaultWarnings } from '../former-defaults.ts'
-import type { Handlers } from '../handlers.ts'
+import type { Caller, Handlers } from '../handlers.ts'
 import { answerIn, recordAnswer } from '../idempotency.ts'
 import { documentsOf } from '../namespaces.ts'
 import { existing, isInTeam } from '../needs.ts'
 import { enforcementWarnings, exemptionWarnings, reachabilityWarnings } from '../network-access.ts'
 import { overwriteRefusals } from '../overwriting.ts'
+import { consentOf } from '../submitting.ts'
+import { type Applied, submitRun } from './submissions.ts'
 
-export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK'> = {
+type ApplyCall = Extract<WorkCall, { type: 'APPLY_WORK' }>
+
+export const applyCalls: Handlers<SchedulerState, 'APPLY_WORK' | 'SUBMIT_RUN'> = {
   APPLY_WORK(state, call, answer, caller) {
-    const {
-      plan = false,
-      unsent,
-      author,
-      from_command,
-      overwrite,
-      leave_storage,
-      share_data,
-    } = call.apply_work
-    const { request_id: id = '' } = call
-    const documents = documentsOf(call)
-    const owner = caller?.principal
-    const owned = owner === undefined ? {} : { owner }
-    const isMember = caller !== undefined && isInTeam(caller)
-    const all = [
-      ...serviceChanges(state.services, documents.service, owned, owner ?? author, isMember),
-      ...jobChanges(state.jobs, documents.job, owned),
-    ]
-    const coming = unsent && new Set(unsent)
-    const writers = writerWarnings(state.data, all, (each) => maySee(caller, existing(each)))
-    const refusals = [
-      ...(share_data ? [] : writers.flatMap(refusalOfWriter)),
-      ...(from_command && !overwrite ? overwriteRefusals(all) : []),
-      ...(leave_storage || overwrite ? [] : leftStorageRefusals(state.data, all)),
-      ...cycleRefusals(state, documents.service),
-      ...sourceRefusals(state.files, documents, (sha256) => plan && (coming?.has(sha256) ?? true)),
-      ...serviceRefusals(state.services, documents.service),
-      ...jobRefusals(state.jobs, documents.job),
-      ...loginRefusals(state, documents),
-      ...storageRefusals(state.data, documents, all),
-      ...ownerRefusals(state.data, all),
-    ]
-    if (refusals[0] !== undefined)
-      return answer.refused(withRefusals(invalid(refusals[0].message), refusals))
-    const warnings = [
-      ...formerDefaultWarnings(call),
-      ...warningsAbout(state, documents, all),
-      ...(plan ? updateWarnings(state.placement, documents, all) : []),
-      ...(plan ? enforcementWarnings(state.placement, documents) : []),
-      ...exemptionWarnings(state, documents),
-      ...writers,
-    ]
-    const byDocument = Map.groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)
-    const storage = plan ? [] : declareStorage(state.data, documents, owner)
-    const changes = all.map((change) => {
-      const { workload, document } = change
-      const texts = byDocument.get(workload.record)?.map(({ message }) => message)
-      const summary = { ...change.summary, ...(texts && { warnings: texts }) }
-      const before = answerIn(workload.document, id)
-      if (before !== undefined || plan) return before ?? summary
-      if (id !== '') recordAnswer(document, { id, at_ms: state.cx.now(), answer: summary })
-      if (state.adoption === undefined) change.apply()
-      else state.adoption.apply(change)
-      noteSource(state, change, from_command === true)
-      return summary
-    })
-    const written = [
-      ...all.map(({ workload }) => workload),
-      ...storage.map((record) => ({ record })),
-    ]
-    whenSaved(state, written, () => answer.done({ apply_work: { changes, warnings } }))
+    const applied = apply(state, call, caller)
+    if (!applied.ok) return answer.refused(applied.error)
+    const { written, ...apply_work } = applied.value
+    whenSaved(state, written, () => answer.done({ apply_work }))
   },
+
+  SUBMIT_RUN(state, { submit_run }, answer, caller) {
+    const { name, document } = submit_run
+    const work = { service: {}, job: { [name]: document } }
+    const call = { type: 'APPLY_WORK', apply_work: { work, ...consentOf(submit_run) } } as const
+    submitRun(state.jobs, submit_run, answer, caller, () => apply(state, call, caller))
+  },
+}
+
+function apply(
+  state: SchedulerState,
+  call: ApplyCall,
+  caller: Caller | undefined,
+): Result<Applied, Failure> {
+  const {
+    plan = false,
+    unsent,
+    author,
+    from_command,
+    overwrite,
+    leave_storage,
+    share_data,
+  } = call.apply_work
+  const { request_id: id = '' } = call
+  const documents = documentsOf(call)
+  const owner = caller?.principal
+  const owned = owner === undefined ? {} : { owner }
+  const isMember = caller !== undefined && isInTeam(caller)
+  const all = [
+    ...serviceChanges(state.services, documents.service, owned, owner ?? author, isMember),
+    ...jobChanges(state.jobs, documents.job, owned),
+  ]
+  const coming = unsent && new Set(unsent)
+  const writers = writerWarnings(state.data, all, (each) => maySee(caller, existing(each)))
+  const refusals = [
+    ...(share_data ? [] : writers.flatMap(refusalOfWriter)),
+    ...(from_command && !overwrite ? overwriteRefusals(all) : []),
+    ...(leave_storage || overwrite ? [] : leftStorageRefusals(state.data, all)),
+    ...cycleRefusals(state, documents.service),
+    ...sourceRefusals(state.files, documents, (sha256) => plan && (coming?.has(sha256) ?? true)),
+    ...serviceRefusals(state.services, documents.service),
+    ...jobRefusals(state.jobs, documents.job),
+    ...loginRefusals(state, documents),
+    ...storageRefusals(state.data, documents, all),
+    ...ownerRefusals(state.data, all),
+  ]
+  if (refusals[0] !== undefined) return err(withRefusals(invalid(refusals[0].message), refusals))
+  const warnings = [
+    ...formerDefaultWarnings(call),
+    ...warningsAbout(state, documents, all),
+    ...(plan ? updateWarnings(state.placement, documents, all) : []),
+    ...(plan ? enforcementWarnings(state.placement, documents) : []),
+    ...exemptionWarnings(state, documents),
+    ...writers,
+  ]
+  const byDocument = Map.groupBy(warnings, ({ kind, name }) => `${kind}/${name}`)
+  const storage = plan ? [] : declareStorage(state.data, documents, owner)
+  const changes = all.map((change) => {
+    const { workload, document } = change
+    const texts = byDocument.get(workload.record)?.map(({ message }) => message)
+    const summary = { ...change.summary, ...(texts && { warnings: texts }) }
+    const before = answerIn(workload.document, id)
+    if (before !== undefined || plan) return (before as WorkChange | undefined) ?? summary
+    if (id !== '') recordAnswer(document, { id, at_ms: state.cx.now(), answer: summary })
+    if (state.adoption === undefined) change.apply()
+    else state.adoption.apply(change)
+    noteSource(state, change, from_command === true)
+    return summary
+  })
+  const written = [...all.map(({ workload }) => workload), ...storage.map((record) => ({ record }))]
+  return ok({ changes, warnings, written })
 }
 
 /** Two database servers on one directory destroy its data. A job is usually a client of that service. */

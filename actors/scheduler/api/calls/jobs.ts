@@ -1,10 +1,12 @@
 /** Calls about jobs, and about the files that are sent with documents. */
 
-import type { JobState, workJobCalls } from '../../../../protocol/work/index.ts'
+import type { Failure } from '../../../../protocol/errors.ts'
+import type { Dependency, JobState, workJobCalls } from '../../../../protocol/work/index.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
 import { parseRunId, runIdOf } from '../../../../protocol/work/run-ids.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { entries } from '../../../../src/runtime/paging/index.ts'
+import type { JobDocument } from '../../../../src/workloads/spec.ts'
 import { conflict, invalid, notFound } from '../../core/reasons.ts'
 import { chunkOf, linesOf, problemOfFiles, receiveChunk } from '../../files/sent-files.ts'
 import { awaitedParents, currentRun, followLastRuns, followOnlyOwn } from '../../jobs/awaiting.ts'
@@ -14,6 +16,7 @@ import { parentsOf, roundToRepair } from '../../jobs/graph.ts'
 import {
   hasFollowed,
   isActive,
+  isOver,
   isStopping,
   type Job,
   type Run,
@@ -32,6 +35,7 @@ import {
 } from '../../jobs/runs.ts'
 import { changeDocument, withSettings } from '../../jobs/settings.ts'
 import { RunDescriber, tasksOf } from '../../jobs/status.ts'
+import { problemOfOwned } from '../../jobs/submissions.ts'
 import {
   type JobsState,
   type JobWorkload,
@@ -97,9 +101,23 @@ export const jobCalls: Handlers<JobsState, Types> = {
   },
 
   GET_RUN(state, { get_run }, answer, caller) {
+    const { name, wait_ms = 0, ended_tasks = Number.POSITIVE_INFINITY } = get_run
+    const describe = (workload: JobWorkload, run: Run) => {
+      const body = { get_run: briefly(state, workload.document, run, frameworksSeenBy(caller)) }
+      // Whoever waits acts on the end at once, so the next leader must know of it too.
+      if (wait_ms > 0) state.records.whenWritten(workload.record, () => answer.done(body))
+      else answer.done(body)
+    }
     withRun(state, get_run, answer, (workload, run) => {
+      const { elements } = run
+      const isRemoved = () => jobOf(state, name) !== workload
       workload.watch(run, state.cx.now())
-      answer.done({ get_run: briefly(state, workload.document, run, frameworksSeenBy(caller)) })
+      state.submissions.held.hold(workload.record, wait_ms, {
+        hasNews: () =>
+          isOver(run) || elements.finished + elements.failed > ended_tasks || isRemoved(),
+        answer: () =>
+          isRemoved() ? answer.refused(notFound('job', name)) : describe(workload, run),
+      })
     })
   },
 
@@ -119,27 +137,21 @@ export const jobCalls: Handlers<JobsState, Types> = {
     const { name, env = {}, document: given, after, one_off } = start_job
     withJob(state, name, answer, (workload) => {
       const job = workload.document
-      // A team could learn the state of another's work by waiting for it.
-      const foreign = after?.find(({ id }) => !isRunInRole(id, roleOfName(name)))
-      if (foreign !== undefined)
-        return answer.refused(
-          invalid(`${foreign.id} is not the id of a run in the role of ${name}`),
-        )
+      const owned = problemOfOwned(state, name)
+      if (owned !== undefined) return answer.refused(conflict(`${name} ${owned}.`))
+      const refusal = refusalOfRun(name, job, after)
+      if (refusal !== undefined) return answer.refused(refusal)
       const read = documentOfRun(job, given)
       if (!read.ok) return answer.refused(invalid(read.error))
       const document = read.value
       const problem = problemOfFiles(state.files, name, document)
       if (problem !== undefined) return answer.refused(invalid(`job.${name} ${problem}`))
-      if (refusedAsFull(job, answer)) return
-      if (one_off) job.one_off = true
-      const nowMs = state.cx.now()
-      const round = roundToRepair(job)
-      const cause = after === undefined ? 'by hand' : causeAfter(after)
-      const request = { cause, by_hand: true, env, document, ...(round && { round }) }
-      const run = requestRun(job, { ...request, submitter: caller?.principal }, nowMs)
-      if (after !== undefined) run.after = after
-      if (settleDependencies(job, lookUpIn(state), nowMs)) workload.wakeChildren()
-      giveTurns(job, nowMs)
+      const run = startRun(
+        state,
+        workload,
+        { env, document, ...defined({ after, one_off }) },
+        caller,
+      )
       answer.save(workload, () => ({ start_job: briefly(state, job, run) }))
     })
   },
@@ -222,6 +234,50 @@ export const jobCalls: Handlers<JobsState, Types> = {
   },
 }
 
+interface RunOptions {
+  readonly env: Readonly<Record<string, string>>
+  /** Default: the job's. */
+  readonly document?: JobDocument
+  readonly after?: readonly Dependency[]
+  readonly one_off?: boolean
+  /** Default: by hand, or after the runs that it waits for. */
+  readonly cause?: string
+}
+
+/** Why a job, which need not exist yet, takes no such run. */
+export function refusalOfRun(
+  name: string,
+  job: Job | undefined,
+  after: readonly Dependency[] = [],
+): Failure | undefined {
+  // A team could learn the state of another's work by waiting for it.
+  const foreign = after.find(({ id }) => !isRunInRole(id, roleOfName(name)))
+  if (foreign !== undefined)
+    return invalid(`${foreign.id} is not the id of a run in the role of ${name}`)
+  const problem = job && problemOfQueue(job)
+  return problem === undefined ? undefined : conflict(`The queue of ${name} is full: ${problem}.`)
+}
+
+/** The caller saves the job. */
+export function startRun(
+  state: JobsState,
+  workload: JobWorkload,
+  { after, one_off, ...given }: RunOptions,
+  caller: Caller | undefined,
+): Run {
+  const job = workload.document
+  if (one_off) job.one_off = true
+  const nowMs = state.cx.now()
+  const round = roundToRepair(job)
+  const cause = after === undefined ? 'by hand' : causeAfter(after)
+  const request = { cause, ...given, by_hand: true, ...(round && { round }) }
+  const run = requestRun(job, { ...request, submitter: caller?.principal }, nowMs)
+  if (after !== undefined) run.after = after
+  if (settleDependencies(job, lookUpIn(state), nowMs)) workload.wakeChildren()
+  giveTurns(job, nowMs)
+  return run
+}
+
 function withJob(
   state: JobsState,
   name: string,
@@ -293,14 +349,13 @@ function refusedIndexes(job: Job, run: Run, indexes: readonly number[], answer: 
 }
 
 function refusedAsFull(job: Job, answer: Answer): boolean {
-  const problem = problemOfQueue(job)
-  if (problem !== undefined)
-    answer.refused(conflict(`The queue of ${job.name} is full: ${problem}.`))
-  return problem !== undefined
+  const refusal = refusalOfRun(job.name, job)
+  if (refusal !== undefined) answer.refused(refusal)
+  return refusal !== undefined
 }
 
 /** With only its first tasks, because answers to changes are stored. */
-function briefly(state: JobsState, job: Job, run: Run, sees?: SeesFramework) {
+export function briefly(state: JobsState, job: Job, run: Run, sees?: SeesFramework) {
   return { run: new RunDescriber(state.placement, sees, 0).describe(job, run) }
 }
 

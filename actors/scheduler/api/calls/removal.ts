@@ -23,6 +23,7 @@ import { serviceOf } from '../../services/workload.ts'
 import type { SchedulerState } from '../../state.ts'
 import { revertProvisional } from '../../transfers/provisional.ts'
 import type { Handlers } from '../handlers.ts'
+import { releaseRuns } from './submissions.ts'
 
 /** How long the task of a removed service or job keeps its login at most, to stop in order. */
 const STOPPING_MS = 60_000
@@ -30,7 +31,10 @@ const EXPIRY_MS = 15_000
 /** In one turn, so that the scheduler extends its lease in time. */
 const EXPIRED_MAX = 1000
 
-export const removalCalls: Handlers<SchedulerState, 'REMOVE_SERVICE' | 'REMOVE_JOB'> = {
+export const removalCalls: Handlers<
+  SchedulerState,
+  'REMOVE_SERVICE' | 'REMOVE_JOB' | 'RELEASE_RUNS'
+> = {
   REMOVE_SERVICE(state, { remove_service: { name } }, answer) {
     const workload = serviceOf(state, name)
     if (workload === undefined) return answer.refused(notFound('service', name))
@@ -42,6 +46,7 @@ export const removalCalls: Handlers<SchedulerState, 'REMOVE_SERVICE' | 'REMOVE_J
       done() {
         const restore = state.data.restores.get(name)
         if (restore) revertProvisional(state.data, restore, () => true, `${name} was removed`)
+        removeUnneededSoon(state)
         done()
       },
     })
@@ -54,12 +59,30 @@ export const removalCalls: Handlers<SchedulerState, 'REMOVE_SERVICE' | 'REMOVE_J
     if (workload === undefined) answer.refused(notFound('job', name))
     else removeWorkload(state, workload, answer.removing(workload.record))
   },
+
+  RELEASE_RUNS(state, { release_runs }, answer) {
+    releaseRuns(state.jobs, release_runs, answer)
+    removeUnneededSoon(state)
+  },
 }
 
-/** From now on, removes the one-off jobs that have been idle for the `job_ttl` of their team. */
+/** Removes the jobs whose owners have released their runs, or are gone. */
+function removeUnneededSoon(state: SchedulerState): void {
+  const removal = { whenRecorded: (then: () => void) => then(), done() {} }
+  state.cx.after('remove unneeded jobs', 0, () =>
+    state.records.together(() => {
+      for (const workload of state.jobs.submissions.unneeded().slice(0, EXPIRED_MAX))
+        removeWorkload(state, workload, removal, 'its owner was gone')
+    }),
+  )
+}
+
+/** From now on, removes what has expired: keys, the jobs of owners, and one-off jobs after their team's `job_ttl`. */
 export function expireJobs(state: SchedulerState): void {
   const { cx, rules, roles } = state
   cx.after('expire jobs', EXPIRY_MS, () => expireJobs(state))
+  state.jobs.submissions.expireKeys()
+  if (state.jobs.submissions.size > 0) removeUnneededSoon(state)
   const jobs = () => jobWorkloads(state).map(({ document }) => document)
   if (!jobs().some(({ name, one_off }) => one_off && rolesOfName(roles, name).main !== '*')) return
   rules.read((acls) => {
@@ -76,14 +99,20 @@ export function expireJobs(state: SchedulerState): void {
   })
 }
 
-/** Removes a service or job, and kills its tasks. */
+/**
+ * Removes a service or job, and kills its tasks.
+ * @param reason what the keys of its active runs say from now on
+ */
 function removeWorkload(
   state: SchedulerState,
   workload: Workload,
   { whenRecorded, done }: PendingRemoval,
+  reason = 'its job was removed',
 ): void {
   const { record } = workload
   deleteWorkload(state, record)
+  const keys =
+    workload instanceof JobWorkload ? state.jobs.submissions.remove(workload, reason) : []
   forgetPlan(state.placement, record)
   state.names.remove(record)
   const end = () => {
@@ -101,7 +130,7 @@ function removeWorkload(
   }
   const storage = recordRemovedTasks(state.data, workload).map((record) => ({ record }))
   removeRecord(state, record, () => state.workloads.has(record), {
-    whenRecorded: (then) => whenRecorded(() => whenSaved(state, storage, then)),
+    whenRecorded: (then) => whenRecorded(() => whenSaved(state, [...storage, ...keys], then)),
     done: end,
   })
 }
