@@ -42,6 +42,7 @@ import { restoreCalls } from './calls/restores.ts'
 import { secretCalls } from './calls/secrets.ts'
 import { serviceCalls } from './calls/services.ts'
 import { storageCalls } from './calls/storage.ts'
+import { submissionCalls } from './calls/submissions.ts'
 import { transferCalls } from './calls/transfers.ts'
 import { mayMeetTeams, refusalOfCapture } from './captures.ts'
 import { withPrivatePorts } from './default-ports.ts'
@@ -61,6 +62,8 @@ import { documentsOf, namespacesFor, resolveNames } from './namespaces.ts'
 import { isInTeam, namesIn } from './needs.ts'
 import { needsEnforcement } from './network-access.ts'
 import { UnansweredChanges } from './progress.ts'
+import { asApplication, fromApplication } from './submitting.ts'
+import { withTaskUsers } from './task-calls.ts'
 import { hasTeamDocuments, refusalOfSettings, withTeamUsers } from './team-documents.ts'
 
 interface ApiState extends SchedulerState, IdempotencyState {
@@ -82,7 +85,7 @@ function handlersOf(
   return {
     ...bound(state, { ...applyCalls, ...removalCalls, ...schedulerCalls(unanswered) }),
     ...bound(state.services, { ...serviceCalls, ...secretCalls }),
-    ...bound(state.jobs, jobCalls),
+    ...bound(state.jobs, { ...jobCalls, ...submissionCalls }),
     ...bound(state, leaseCalls),
     ...bound(state.placement, queueCalls),
     ...bound(state.data, { ...storageCalls, ...transferCalls, ...restoreCalls }),
@@ -158,8 +161,8 @@ function answerOperator(state: ApiState, request: Incoming): void {
     // A backup or a restore must know who has left a team.
     !(call.type === 'START_TRANSFER' && call.start_transfer.unattended) &&
     call.type !== 'START_RESTORE' &&
-    !hasTeamDocuments(state, call) &&
-    !mayMeetTeams(state.services, call)
+    !hasTeamDocuments(state, asApplication(call)) &&
+    !mayMeetTeams(state.services, asApplication(call))
   )
     return void withRules(state.rules.known)
   state.rules.read((acls) => {
@@ -182,18 +185,21 @@ function checkAndDispatch(
     principal === undefined || acls === undefined
       ? undefined
       : { principal, acls, defaultUser, defaultRole, reservedPorts }
-  const resolved = resolveNames(given, namespacesFor(state, caller))
+  const resolved = resolveNames(asApplication(given), namespacesFor(state, caller))
   const person = personOf(principal, value)
-  const send = audited(resolved.ok ? resolved.value : given, person, respond, state.audit)
+  const named = resolved.ok ? fromApplication(given, resolved.value) : given
+  const send = audited(named, person, respond, state.audit)
   if (!resolved.ok) return void send(resolved)
   const former = checkFormerDefaults(state, resolved.value)
-  const inTeams = acls && withTeamUsers(former.call, acls, defaultRole, principal)
-  const call = withPrivatePorts(withDefaultUsers(inTeams ?? former.call, defaultUser))
+  const ofTask = withTaskUsers(former.call, principal)
+  const inTeams = acls && withTeamUsers(ofTask, acls, defaultRole, principal)
+  const call = withPrivatePorts(withDefaultUsers(inTeams ?? ofTask, defaultUser))
+  const complete = fromApplication(given, call)
   const decide = () => {
     const denial =
       caller &&
       (refusalOfLogin(caller.acls, principal, message.callerTags) ??
-        refusalOfCall(state, caller, call))
+        refusalOfCall(state, caller, call, complete))
     const refusal =
       denial ??
       former.refusal ??
@@ -201,7 +207,7 @@ function checkAndDispatch(
         (refusalOfSettings(call, acls, defaultRole) ??
           refusalOfCapture(services, acls, call, caller)))
     if (refusal !== undefined) send(err(refusal))
-    else withFacts(placement, call, () => dispatch(state, call, caller, format, send))
+    else withFacts(placement, complete, () => dispatch(state, complete, caller, format, send))
   }
   if (caller && isInTeam(caller) && addsPorts(services, call)) placement.surveyor.refresh(decide)
   else decide()
