@@ -154,7 +154,7 @@ const jobState = Type.Object({
   /** It has a schedule. */
   scheduled: Type.Optional(Type.Boolean()),
   description: Type.Optional(Type.String()),
-  /** Its schedule, or the jobs that it follows. Absent: it is started by hand. */
+  /** Its schedule, the jobs that it follows, or the owner of its run. Absent: it is started by hand. */
   trigger: Type.Optional(Type.String()),
   paused: Type.Boolean(),
   next: Type.Optional(Double),

@@ -8,9 +8,11 @@ const outcomes = ['finished', 'failed', 'missed', 'skipped', 'stopped']
 
 export function workloadFamilies(
   services: readonly ServiceState[],
-  jobs: readonly JobState[],
+  allJobs: readonly JobState[],
   nowMs: number,
 ): Family[] {
+  // Each run with an owner would be a new series, and its owner handles its failure.
+  const jobs = allJobs.filter(({ last }) => last?.owner === undefined)
   const withEntities = services.flatMap(({ name, entity_metrics: metrics }) =>
     metrics === undefined ? [] : { labels: { service: name }, metrics },
   )

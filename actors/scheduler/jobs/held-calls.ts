@@ -1,8 +1,8 @@
 /** Calls whose answers wait for news. They are not stored: a caller asks the next leader again. */
 import type { Context } from '../../../src/runtime/index.ts'
 
-/** For one topic. A further call ends the wait of the oldest. */
-const HELD_MAX = 1000
+/** A further call ends the wait of the oldest. */
+const HELD_MAX = 10_000
 
 interface HeldCall {
   readonly hasNews: () => boolean
@@ -13,6 +13,8 @@ export class HeldCalls {
   readonly #cx: Context
   /** By topic, and then by the id of their timer. */
   readonly #calls = new Map<string, Map<string, HeldCall>>()
+  /** The topic of each id, the oldest first. */
+  readonly #topics = new Map<string, string>()
   #serial = 0
 
   constructor(cx: Context) {
@@ -26,8 +28,9 @@ export class HeldCalls {
     const calls = this.#calls.get(topic) ?? new Map<string, HeldCall>()
     this.#calls.set(topic, calls.set(id, call))
     this.#cx.after(id, waitMs, () => this.#answer(topic, id))
-    const [oldest = id] = calls.keys()
-    if (calls.size > HELD_MAX) this.#answer(topic, oldest)
+    this.#topics.set(id, topic)
+    const [[oldest, itsTopic] = [id, topic]] = this.#topics
+    if (this.#topics.size > HELD_MAX) this.#answer(itsTopic, oldest)
   }
 
   has(topic: string): boolean {
@@ -43,6 +46,7 @@ export class HeldCalls {
     const calls = this.#calls.get(topic)
     const call = calls?.get(id)
     calls?.delete(id)
+    this.#topics.delete(id)
     if (calls?.size === 0) this.#calls.delete(topic)
     this.#cx.cancel(id)
     call?.answer()

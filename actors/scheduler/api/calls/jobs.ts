@@ -35,7 +35,7 @@ import {
 } from '../../jobs/runs.ts'
 import { changeDocument, withSettings } from '../../jobs/settings.ts'
 import { RunDescriber, tasksOf } from '../../jobs/status.ts'
-import { problemOfOwned } from '../../jobs/submissions.ts'
+import { ownedRunOf, problemOfOwned } from '../../jobs/submissions.ts'
 import {
   type JobsState,
   type JobWorkload,
@@ -381,6 +381,7 @@ function jobState(state: JobsState, workload: JobWorkload, describer: RunDescrib
     ...(schedule !== undefined && { scheduled: true }),
     ...(trigger !== '' && { trigger: `${place}${trigger}${where}` }),
     paused,
+    ...defined({ trigger: ownedRunOf(job)?.cause }),
     ...defined({
       description,
       next,
