@@ -9,7 +9,7 @@
  * those in JSON. Beyond 2^53 this may be inexact, so all schemas except time schemas refuse such
  * numbers.
  */
-import { Packr } from 'msgpackr'
+import { Packr, RESERVE_START_SPACE } from 'msgpackr'
 import { writeIntegers } from './codec-integers.ts'
 import { readMessagePack, readTrusted } from './codec-read.ts'
 import { type DecodeLimits, scanJson } from './codec-scan.ts'
@@ -124,6 +124,11 @@ function decodeJson(bytes: Uint8Array, limits: DecodeLimits): Result<Decoded> {
  */
 export function pack(value: unknown): Uint8Array {
   return packr.pack(value)
+}
+
+/** Like `pack`, after so many bytes that the caller may fill: at most 255. */
+export function packAfter(room: number, value: unknown): Uint8Array {
+  return packr.pack(value, RESERVE_START_SPACE | room)
 }
 
 /**

@@ -9,10 +9,13 @@
  * finds one cannot trust its votes: it becomes CORRUPT, and does not vote until the other replicas have
  * refilled it.
  */
-import { pack, unpack } from '../../../protocol/codec.ts'
+import { unpack } from '../../../protocol/codec.ts'
 import type { Ballot, Body, Ensemble, Generations, Status, Votes } from '../../../protocol/log.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { ChecksummedStore } from '../../../src/adapters/storage/checksummed-store.ts'
+import {
+  type ChecksummedStore,
+  PackedPut,
+} from '../../../src/adapters/storage/checksummed-store.ts'
 import type { Store, StoreOperation } from '../../../src/runtime/index.ts'
 import { Intervals, type Range } from './intervals.ts'
 import { emptyReplica, type OpenRecord, type Replica } from './replica.ts'
@@ -203,7 +206,7 @@ async function* scan(
 }
 
 function put(key: string, content: unknown): StoreOperation {
-  return { type: 'put', key, value: pack(content) }
+  return new PackedPut(key, content)
 }
 
 async function read<Content>(store: Pick<Store, 'get'>, key: string): Promise<Content | undefined> {

@@ -110,6 +110,8 @@ const formerServersMax = 8
  * wakes the broker, which with the library's 32 KiB costs more than copying the bytes.
  */
 const writeBytes = 512 * 1024
+/** Parts of this average size go to the socket as they are. Smaller ones are joined faster than it takes them. */
+const uncopiedBytes = 2048
 
 export class NatsClient extends ProtocolHandler {
   readonly #options: NatsClientOptions
@@ -303,9 +305,15 @@ export class NatsClient extends ProtocolHandler {
   #write(): void {
     const { outbound } = this
     if (!this.infoReceived || !this.connected || outbound.size() === 0) return
-    const bytes = Buffer.concat(outbound.buffers, outbound.size())
+    const { buffers } = outbound
+    const size = outbound.size()
+    const parts =
+      size > uncopiedBytes * buffers.length ? [...buffers] : [Buffer.concat(buffers, size)]
     outbound.reset()
-    this.#socket?.write(bytes)
+    const socket = this.#socket
+    socket?.cork()
+    for (const part of parts) socket?.write(part)
+    socket?.uncork()
   }
 
   /** After each login, which may have another inbox than the last one. */
@@ -387,7 +395,11 @@ export class NatsClient extends ProtocolHandler {
     const { parser } = this
     const parse = (bytes: Buffer) => {
       try {
-        if (!socket.destroyed) parser.parse(bytes)
+        if (socket.destroyed) return
+        parser.parse(bytes)
+        // The library would double its buffer for a message that spans several reads, and copy it each time.
+        const { msgBuf, ma } = parser
+        if (msgBuf !== undefined) msgBuf.grow(ma.size - msgBuf.length)
       } catch (error) {
         socket.destroy(error as Error)
       }

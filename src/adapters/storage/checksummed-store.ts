@@ -8,6 +8,7 @@
  * checked against them.
  */
 import { crc32 } from 'node:zlib'
+import { packAfter } from '../../../protocol/codec.ts'
 import { DiskError, type Store, type StoreOperation } from '../../runtime/ports.ts'
 
 /** Sorts after the keys of all values. */
@@ -26,9 +27,36 @@ export function addChecksum(key: string, content: Uint8Array): Uint8Array {
   // From Node's pool, because allocating a small buffer takes longer than all the rest.
   const value = Buffer.allocUnsafe(checksumBytes + content.length)
   value.set(content, checksumBytes)
-  value.writeInt32BE(computeChecksum(key, content))
-  // A Buffer's `slice` would not copy.
-  return new Uint8Array(value.buffer, value.byteOffset, value.length)
+  return withChecksum(key, value)
+}
+
+/** Fills in the checksum at the start of a value. */
+function withChecksum(key: string, { buffer, byteOffset, length }: Uint8Array): Uint8Array {
+  // Not a Buffer, whose `slice` would not copy.
+  const value = new Uint8Array(buffer, byteOffset, length)
+  const checksum = computeChecksum(key, value.subarray(checksumBytes))
+  for (let i = 0; i < checksumBytes; i++) value[i] = checksum >> (24 - 8 * i)
+  return value
+}
+
+/** A put of content as MessagePack. It leaves room for the checksum, so that a commit need not copy the value. */
+export class PackedPut {
+  readonly type = 'put'
+  readonly key: string
+  readonly #withRoom: Uint8Array
+
+  constructor(key: string, content: unknown) {
+    this.key = key
+    this.#withRoom = packAfter(checksumBytes, content)
+  }
+
+  get value(): Uint8Array {
+    return this.#withRoom.subarray(checksumBytes)
+  }
+
+  checksummed(): Uint8Array {
+    return withChecksum(this.key, this.#withRoom)
+  }
 }
 
 /** The content without its checksum; undefined if the checksum does not match. */
@@ -187,7 +215,10 @@ export class ChecksummedStore implements Store {
   #take(operation: StoreOperation): StoreOperation {
     this.#drop(operation.key)
     if (operation.type === 'delete') return operation
-    const value = addChecksum(operation.key, operation.value)
+    const value =
+      operation instanceof PackedPut
+        ? operation.checksummed()
+        : addChecksum(operation.key, operation.value)
     this.#put(operation.key, storedChecksum(value))
     return { type: 'put', key: operation.key, value }
   }

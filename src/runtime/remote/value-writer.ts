@@ -15,6 +15,7 @@ const VALUES_MAX = FRAME_VALUES_MAX - 2 ** 15
 const BUFFER_BYTES = 64 * 1024
 /** The buffer of a larger result is not kept for the next. */
 const LARGE_BYTES = 1024 * 1024
+const SPARE_BYTES_MAX = 2 * LARGE_BYTES
 /** The longest header of a value, or number. */
 const HEAD_BYTES = 9
 /** Shorter ASCII is copied faster than Node's encoder is called. */
@@ -42,6 +43,8 @@ class Writer {
   #start = 0
   #at = 0
   #values = 0
+  /** The size of the largest result in this buffer. */
+  #largest = 0
 
   write(values: readonly unknown[]): Uint8Array {
     this.#start = this.#at
@@ -50,6 +53,7 @@ class Writer {
     this.#array(values, 0)
     const length = this.#at - this.#start
     if (length > FRAME_BYTES_MAX) throw tooLarge()
+    this.#largest = Math.max(this.#largest, length)
     return new Uint8Array(this.#buffer.buffer, this.#start, length)
   }
 
@@ -214,7 +218,10 @@ class Writer {
   #grow(bytes: number): void {
     const written = this.#at - this.#start
     if (written + bytes > FRAME_BYTES_MAX + HEAD_BYTES) throw tooLarge()
-    const spare = Math.max(BUFFER_BYTES, Math.min(4 * bytes, LARGE_BYTES))
+    // Large results tend to follow each other, and each one that does not fit wastes the rest of a buffer.
+    const expected = Math.max(bytes, this.#largest)
+    const spare = Math.max(BUFFER_BYTES, Math.min(4 * expected, SPARE_BYTES_MAX))
+    this.#largest = 0
     const larger = Buffer.allocUnsafeSlow(2 * written + bytes + spare)
     this.#buffer.copy(larger, 0, this.#start, this.#at)
     this.#buffer = larger
