@@ -1,20 +1,22 @@
 /**
- * Measures appends per second to a replicated log, and their latency. Each of its 1 or 3 replicas is a process
- * with a store of its own. The client is in this process, behind a real broker.
+ * Measures appends per second to a replicated log, and their latency. Each replica is a process with a store of
+ * its own. The client is in this process, behind a real broker. Entries are random bytes, which no store can compress.
  *
- * The limit is the bare disk: a file that gets as many bytes as are in flight, then an fdatasync. Three
- * replicas on one disk pay for that three times. A real etcd with three processes gets the same values, in
- * turns with the log, if it is installed with h2load (Debian: etcd-server, nghttp2-client).
+ *     peer       three replicas, in turns with a real etcd of three processes if it is installed with h2load
+ *                (Debian: etcd-server, nghttp2-client)
+ *     disk       one replica, in turns with the bare disk: a file that gets as many bytes as are in flight, then an fdatasync
+ *     recovery   how long a replica takes to recover a million small entries, from its disk and from the other replicas
  *
- * Then it measures how long a replica takes to recover a log of a million small entries, from its disk and from
- * the other replicas.
+ * Both sides warm up first. Each figure is the median of five rounds, and each ratio the median of their ratios.
  *
- *     node build/benchmarks/log.js [--quick] [--json] [--entries N] [--in-flight N] [--linger-ms N]
+ *     node build/benchmarks/log.js [--quick] [--json] [--only PART] [--entries N] [--in-flight N] [--linger-ms N]
  */
 import { fork } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { Append, CatchUp, Elect, Positions } from '../protocol/log.ts'
@@ -22,45 +24,59 @@ import { defaultCluster } from '../protocol/subjects.ts'
 import { systemPorts } from '../src/adapters/index.ts'
 import { natsTransport } from '../src/adapters/nats/nats.ts'
 import { startNatsServer } from '../src/adapters/nats/nats-server.ts'
+import { usageOf } from '../src/bench/processes.ts'
 import { connectAsker } from '../src/framework/asking.ts'
 import { installedFile } from '../src/installed.ts'
 import { type ChildSpec, type Context, child, pid, startNode, table } from '../src/runtime/index.ts'
-import { type EtcdCluster, hasEtcd, startEtcd } from './support/etcd.ts'
-import { inWindows, median, percentile, spread } from './support/statistics.ts'
+import { hasEtcd, startEtcd } from './support/etcd.ts'
+import { median, percentile, spread } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {
     quick: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
+    only: { type: 'string' },
     /** Length of the recovered log. */
     entries: { type: 'string' },
-    /** Only three replicas, with so many appends in flight. */
+    /** Only the loads with so many appends in flight. */
     'in-flight': { type: 'string' },
-    /** The log's option. Entities and replicated states use 20. */
-    'linger-ms': { type: 'string', default: '0' },
+    /** The log's option. */
+    'linger-ms': { type: 'string', default: '' },
   },
 })
-const { quick, json } = flags
+const { quick, json, only } = flags
 const entries = Number(flags.entries ?? (quick ? 5000 : 1_000_000))
 const fillInFlight = 1024
-const turns = quick ? 1 : 5
-const window = { count: 1, ms: quick ? 200 : 1000 }
-const only = flags['in-flight']
+const rounds = quick ? 1 : 5
+const roundMs = quick ? 200 : 1000
+/** The start of each round is not counted. */
+const leadMs = 50
+/** Long enough for the compilation of everything that runs often: at first, and then for each load. */
+const warmUpMs = quick ? { first: 100, each: 0 } : { first: 6000, each: 2000 }
+const electionRetryMs = 200
+/** Large entries come last, because the stores work on them for a while afterwards. */
 const loads = [
-  ...[1, 16, 256].map((inFlight) => ({ inFlight, bytes: 100 })),
+  ...[256, 16, 1].map((inFlight) => ({ inFlight, bytes: 100 })),
   { inFlight: 256, bytes: 10 * 1024 },
-].filter(({ inFlight }) => only === undefined || inFlight === Number(only))
-if (loads.length === 0) {
-  process.stderr.write('--in-flight must be 1, 16 or 256\n')
+].filter(({ inFlight }) => inFlight === Number(flags['in-flight'] ?? inFlight))
+if (loads.length === 0) refuse('--in-flight must be 1, 16 or 256')
+if (![undefined, 'peer', 'disk', 'recovery'].includes(only))
+  refuse('--only must be peer, disk or recovery')
+
+function refuse(problem: string): never {
+  process.stderr.write(`${problem}\n`)
   process.exit(2)
 }
-/** Long enough for the compilation of everything that runs often. */
-const warmUpMs = quick ? 100 : 5000
-const electionRetryMs = 200
 
 interface Load {
   readonly inFlight: number
   readonly bytes: number
+}
+
+/** What the log takes turns with. */
+interface Reference {
+  readonly name: string
+  perSecond(load: Load, ms: number): Promise<number>
 }
 
 interface Line extends Load {
@@ -69,12 +85,9 @@ interface Line extends Load {
   readonly spread: number
   readonly p50Ms: number
   readonly p99Ms: number
-  /** Entries per second that the bare disk accepts in groups of `inFlight`. */
-  readonly limit: number
-  readonly ratio: number
-  /** Puts per second of an etcd with the same number of members, and the log's ratio to it. */
-  readonly etcdPerSecond?: number
-  readonly toEtcd?: number
+  /** Of the replicas, the broker and the client together. */
+  readonly cpuUsEach: number
+  readonly reference?: { readonly name: string; readonly perSecond: number; readonly ratio: number }
 }
 
 const root = mkdtempSync(join(tmpdir(), 'meseta-bench-'))
@@ -91,12 +104,14 @@ interface Client {
 }
 
 const pause: Load = { inFlight: 0, bytes: 0 }
+const noise = new Uint8Array(randomBytes(2 ** 20))
 
 function client(state: Client, writer: string, elected: () => void): ChildSpec {
   const to = pid('log-writer', writer)
   const append = (cx: Context, epoch: number): void => {
     const begin = cx.monotonic()
-    const data = new Uint8Array(state.load.bytes)
+    const at = cx.random.int(noise.length - state.load.bytes)
+    const data = noise.subarray(at, at + state.load.bytes)
     state.running++
     cx.ask(to, Append, { epoch, data }, { timeoutMs: 60_000 }, (outcome) => {
       if (!outcome.ok) throw new Error(`an append failed: ${outcome.error.message}`)
@@ -131,25 +146,26 @@ function client(state: Client, writer: string, elected: () => void): ChildSpec {
   })
 }
 
-/** Entries per second of a file that is synced after each group of `inFlight`. */
-async function rawDisk({ inFlight, bytes }: Load): Promise<number> {
-  const file = openSync(join(root, 'raw'), 'a')
-  const group = Buffer.alloc(inFlight * bytes)
-  let written = 0
-  let stopping = false
-  const write = () => {
-    if (stopping) return
-    writeSync(file, group)
-    fdatasyncSync(file)
-    written += inFlight
-    setImmediate(write)
-  }
-  write()
-  const rates = await inWindows({ ...window, count: 3 }, () => written)
-  stopping = true
-  closeSync(file)
-  rmSync(join(root, 'raw'))
-  return median(rates)
+/** A file that is synced after each group of `inFlight` entries. */
+const bareDisk: Reference = {
+  name: 'fdatasync',
+  async perSecond({ inFlight, bytes }, ms) {
+    const path = join(root, 'bare')
+    const file = openSync(path, 'a')
+    const group = randomBytes(inFlight * bytes)
+    const beginMs = performance.now()
+    let written = 0
+    for (; performance.now() - beginMs < ms; written += inFlight) {
+      writeSync(file, group)
+      fdatasyncSync(file)
+      // The client's node must go on answering heartbeats.
+      await nextTurn()
+    }
+    const perSecond = (1000 * written) / (performance.now() - beginMs)
+    closeSync(file)
+    rmSync(path)
+    return perSecond
+  },
 }
 
 async function startReplica(url: string, name: string, all: readonly string[]) {
@@ -162,8 +178,8 @@ async function startReplica(url: string, name: string, all: readonly string[]) {
   return process
 }
 
-/** @param etcd measured in turns with the log, because the load of the machine changes under both */
-async function measure(size: number, etcd?: EtcdCluster): Promise<Line[]> {
+/** @param reference measured in turns with the log, because the load of the machine changes under both */
+async function measure(size: number, reference?: Reference): Promise<Line[]> {
   const server = await startNatsServer()
   const names = Array.from({ length: size }, (_, i) => `replica-${i}`)
   const replicas = await Promise.all(names.map((name) => startReplica(server.url, name, names)))
@@ -190,38 +206,46 @@ async function measure(size: number, etcd?: EtcdCluster): Promise<Line[]> {
     onFailure: () => process.exit(1),
   })
   await ready
-  const under = async (load: Load, spentMs: number): Promise<number> => {
+  const pids = [process.pid, server.pid, ...replicas.map((replica) => replica.pid!)]
+  const cpuMs = () => pids.reduce((sum, each) => sum + usageOf(each).cpuMs, 0)
+  const under = async (load: Load, ms: number) => {
     state.load = load
     const cell = node.cell('client')
     if (cell !== undefined) node.call(cell, () => state.fill())
-    const rates = await inWindows({ ...window, ms: spentMs }, () => state.answered)
+    await sleep(leadMs)
+    const before = { ms: performance.now(), answered: state.answered, cpuMs: cpuMs() }
+    await sleep(ms)
+    const count = state.answered - before.answered
+    const perSecond = (1000 * count) / (performance.now() - before.ms)
+    const cpuUsEach = (1000 * (cpuMs() - before.cpuMs)) / count
     state.load = pause
-    while (state.running > 0) await new Promise((next) => setTimeout(next, 5))
-    return median(rates)
+    while (state.running > 0) await sleep(5)
+    return { perSecond, cpuUsEach }
   }
   const lines: Line[] = []
-  await under({ inFlight: 64, bytes: 100 }, warmUpMs)
-  await etcd?.putsPerSecond({ inFlight: 64, bytes: 100 }, warmUpMs)
+  await under({ inFlight: 4, bytes: 100 }, warmUpMs.first)
   for (const load of loads) {
+    await under(load, warmUpMs.each)
+    // The references are compiled already, and only fill their caches.
+    await reference?.perSecond(load, roundMs / 2)
     state.latenciesMs = []
-    const rates: number[] = []
-    const peer: number[] = []
-    for (let turn = 0; turn < turns; turn++) {
-      rates.push(await under(load, window.ms))
-      if (etcd !== undefined) peer.push(await etcd.putsPerSecond(load, window.ms))
+    const own: Array<Awaited<ReturnType<typeof under>>> = []
+    const others: number[] = []
+    for (let round = 0; round < rounds; round++) {
+      own.push(await under(load, roundMs))
+      if (reference !== undefined) others.push(await reference.perSecond(load, roundMs))
     }
-    const { latenciesMs } = state
-    const [p50Ms, p99Ms] = [percentile(latenciesMs, 50), percentile(latenciesMs, 99)]
-    const figures = { replicas: size, perSecond: median(rates), spread: spread(rates) }
-    const toEtcd = median(peer.map((value, turn) => (rates[turn] ?? Number.NaN) / value))
+    const rates = own.map(({ perSecond }) => perSecond)
+    const ratio = median(others.map((other, round) => rates[round]! / other))
     lines.push({
       ...load,
-      ...figures,
-      p50Ms,
-      p99Ms,
-      limit: Number.NaN,
-      ratio: Number.NaN,
-      ...(etcd !== undefined && { etcdPerSecond: median(peer), toEtcd }),
+      replicas: size,
+      perSecond: median(rates),
+      spread: spread(rates),
+      p50Ms: percentile(state.latenciesMs, 50),
+      p99Ms: percentile(state.latenciesMs, 99),
+      cpuUsEach: median(own.map(({ cpuUsEach }) => cpuUsEach)),
+      ...(reference && { reference: { name: reference.name, perSecond: median(others), ratio } }),
     })
   }
   await node.stop()
@@ -319,61 +343,59 @@ async function measureBesideEtcd(): Promise<Line[]> {
   }
   const etcd = await startEtcd(root)
   try {
-    return await measure(3, etcd)
+    return await measure(3, { name: 'etcd', perSecond: etcd.putsPerSecond })
   } finally {
     await etcd.stop()
   }
 }
 
-async function main(): Promise<{ lines: Line[]; recovery: Recovery }> {
+async function main(): Promise<{ lines: Line[]; recovery: Recovery | undefined }> {
+  const runs = (part: string) => (only ?? part) === part
   try {
-    const measured = [
-      ...(only === undefined ? await measure(1) : []),
-      ...(await measureBesideEtcd()),
+    const lines = [
+      ...(runs('peer') ? await measureBesideEtcd() : []),
+      ...(runs('disk') ? await measure(1, bareDisk) : []),
     ]
-    const limits = new Map<Load, number>()
-    for (const load of loads) limits.set(load, await rawDisk(load))
-    const recovery = await measureRecovery()
-    const lines = measured.map((line) => {
-      const load = loads.find((one) => one.inFlight === line.inFlight && one.bytes === line.bytes)
-      const limit = limits.get(load as Load) as number
-      return { ...line, limit, ratio: line.perSecond / limit }
-    })
-    return { lines, recovery }
+    return { lines, recovery: runs('recovery') ? await measureRecovery() : undefined }
   } finally {
     rmSync(root, { recursive: true, force: true })
   }
+}
+
+function printLines(lines: readonly Line[]): void {
+  const report = new Table({
+    head: [
+      ...['replicas', 'in flight', 'bytes', 'appends/s', 'p50 ms', 'p99 ms', 'CPU us'],
+      ...['reference', 'ratio'],
+    ],
+    style: { head: [], border: [] },
+  })
+  for (const { reference, ...line } of lines) {
+    report.push([
+      line.replicas,
+      line.inFlight,
+      line.bytes,
+      `${line.perSecond.toFixed(0)} ± ${(100 * line.spread).toFixed(0)} %`,
+      line.p50Ms.toFixed(1),
+      line.p99Ms.toFixed(1),
+      line.cpuUsEach.toFixed(0),
+      reference === undefined ? '' : `${reference.name}: ${reference.perSecond.toFixed(0)}`,
+      reference?.ratio.toFixed(2) ?? '',
+    ])
+  }
+  process.stdout.write(`${report}\n`)
+}
+
+function printRecovery({ entries, loadSeconds, catchUpSeconds }: Recovery): void {
+  process.stdout.write(
+    `a replica of ${entries} entries votes again ${loadSeconds.toFixed(1)} s after its start, with an empty disk ${catchUpSeconds.toFixed(1)} s\n`,
+  )
 }
 
 const { lines, recovery } = await main()
 if (json)
   process.stdout.write(`${JSON.stringify({ benchmark: 'log', lines, recovery }, null, 2)}\n`)
 else {
-  const report = new Table({
-    head: [
-      ...['replicas', 'in flight', 'bytes', 'appends/s', 'p50 ms', 'p99 ms', 'fdatasync', 'ratio'],
-      ...['etcd', 'to etcd (target 1)'],
-    ],
-    style: { head: [], border: [] },
-  })
-  const percent = (value: number) => `${(100 * value).toFixed(0)} %`
-  for (const line of lines) {
-    report.push([
-      line.replicas,
-      line.inFlight,
-      line.bytes,
-      `${line.perSecond.toFixed(0)} ± ${percent(line.spread)}`,
-      line.p50Ms.toFixed(1),
-      line.p99Ms.toFixed(1),
-      line.limit.toFixed(0),
-      percent(line.ratio),
-      line.etcdPerSecond?.toFixed(0) ?? '',
-      line.toEtcd === undefined ? '' : `${line.toEtcd.toFixed(2)} x`,
-    ])
-  }
-  process.stdout.write(`${report}\n`)
-  const { loadSeconds, catchUpSeconds } = recovery
-  process.stdout.write(
-    `a replica of ${recovery.entries} entries votes again ${loadSeconds.toFixed(1)} s after its start, with an empty disk ${catchUpSeconds.toFixed(1)} s\n`,
-  )
+  if (lines.length > 0) printLines(lines)
+  if (recovery !== undefined) printRecovery(recovery)
 }

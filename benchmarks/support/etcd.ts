@@ -3,6 +3,7 @@
  * loopback, and an fsync for each member. The client is h2load, because gRPC in Node would limit the rate.
  */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
@@ -66,7 +67,7 @@ export async function startEtcd(directory: string): Promise<EtcdCluster> {
 /** A PutRequest behind gRPC's prefix, which has a flag for compression and the length. */
 function putRequest(bytes: number): Buffer {
   const writer = new BinaryWriter().tag(1, WireType.LengthDelimited).string('benchmark')
-  const message = writer.tag(2, WireType.LengthDelimited).bytes(Buffer.alloc(bytes)).finish()
+  const message = writer.tag(2, WireType.LengthDelimited).bytes(randomBytes(bytes)).finish()
   const frame = Buffer.concat([Buffer.alloc(5), message])
   frame.writeUInt32BE(message.length, 1)
   return frame
