@@ -32,12 +32,21 @@ import { writer } from './writer/writer.ts'
 export { askOtherVoters, askOwnDisk, askPositions } from './ability.ts'
 export { type LogOptions, logOptions, logSettings } from './settings.ts'
 
+const LINGER_MS = 20
+
 /**
  * The child spec of a node's part of a log.
  * @throws MesetaError USAGE if the replicas or the quorum are wrong
  */
 export function log(options: LogOptions): ChildSpec {
-  const { path, node, id = 'log', autoInitialize = true, leaseMs = 0, lingerMs = 0 } = options
+  const {
+    path,
+    node,
+    id = 'log',
+    autoInitialize = true,
+    leaseMs = 0,
+    lingerMs = LINGER_MS,
+  } = options
   const configured = options.join ? noMembers : ensembleOf(options.replicas, options.quorum)
   if (!options.join && !configured.replicas.includes(node)) {
     const names = configured.replicas.join(', ')

@@ -64,6 +64,9 @@ export interface LogOptions {
    * becomes the writer.
    */
   readonly leaseMs?: number
-  /** How long the writer may delay messages that no append waits for, in order to send several together. Default 0. */
+  /**
+   * How long the writer may delay messages that no append waits for, in order to send several together. Default 20.
+   * With 0, all replicas get each entry at once.
+   */
   readonly lingerMs?: number
 }

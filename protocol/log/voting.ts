@@ -112,7 +112,12 @@ export const Canvass = message(
 )
 
 export const WriteReply = Type.Union([
-  Type.Object({ type: Type.Literal('ACCEPT'), generations: Generations }),
+  Type.Object({
+    type: Type.Literal('ACCEPT'),
+    generations: Generations,
+    /** It sends FLUSH for its readers. COMPAT(0.9.0): its replicas do not, so they get everything at once. */
+    asks_writer: Type.Optional(Type.Boolean()),
+  }),
   Reject,
   Ignored,
 ])
@@ -130,7 +135,21 @@ export const WriteRequest = message(
 export const Chosen = message(
   'CHOSEN',
   'The bodies written under this proposal at these positions (`to` included) are chosen.',
-  Type.Object({ proposal: Uint64, from: Uint64, to: Uint64 }),
+  Type.Object({
+    proposal: Uint64,
+    from: Uint64,
+    to: Uint64,
+    /** The writer may confirm further entries, and tell of them this much later. Its next CHOSEN is due by then. */
+    linger_ms: Type.Optional(Type.Number({ minimum: 0 })),
+  }),
+)
+
+/** Replica -> a writer that lingers. The answer follows the messages that waited. */
+export const Flush = message(
+  'FLUSH',
+  'Asks the writer to send at once what it has delayed for this replica.',
+  Type.Object({}),
+  Type.Object({}),
 )
 
 const Known = Type.Object({ entries: Type.Array(Entry), begin: Type.Optional(Uint64) })

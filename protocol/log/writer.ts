@@ -4,6 +4,7 @@ import { message } from '../message.ts'
 import { Bytes, Uint64 } from '../schema.ts'
 import { Members } from './members.ts'
 import { Lease } from './values.ts'
+import { Flush } from './voting.ts'
 
 /**
  * Client -> writer of its node. The last client to ask owns the writer; the previous owner is
@@ -85,6 +86,7 @@ export const writerMessages = [
   Confirm,
   Resign,
   SkipEpochs,
+  Flush,
   Members,
 ] as const
 

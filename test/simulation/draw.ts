@@ -188,8 +188,8 @@ function drawLog(seed: string): Plan {
   // Three members stay, so that the log can always lose a disk.
   const changes = drawChanges(stream(seed, 'members'), world.masters.slice(3), time.chaosMs)
   const weather = drawWeather(stream(seed, 'weather'), time.pace)
-  // As long as the pauses of a client, so that writes wait too.
-  const lingerMs = pick(stream(seed, 'linger'), [0, 0, 0, 600])
+  // The longest is as long as the pauses of a client, so that writes wait too.
+  const lingerMs = pick(stream(seed, 'linger'), [0, 20, 20, 600])
   return {
     seed,
     ...time,

@@ -188,7 +188,7 @@ export function ensembleVersionOf(c: Cluster, name: string): number {
   return replicaOn(c, name)?.ensemble?.version ?? 0
 }
 
-function replicaOn(c: Cluster, name: string): ReplicaState['replica'] | undefined {
+export function replicaOn(c: Cluster, name: string): ReplicaState['replica'] | undefined {
   const snapshot = c.nodes.get(name)?.cell('log')?.snapshot as unknown as
     | { readonly context: { readonly state: ReplicaState } }
     | undefined

@@ -7,7 +7,14 @@ import { type Context, pid } from '../../../src/runtime/index.ts'
 import { isVoter, Tally } from '../quorum.ts'
 import { catchUpId } from '../replica/catch-up.ts'
 import { markCorrupt, whenDurable } from '../replica/journal.ts'
-import { membersOf, otherMembers, type ReplicaState, replicaOf, timing } from '../replica/state.ts'
+import {
+  membersOf,
+  otherMembers,
+  type ReplicaState,
+  replicaOf,
+  timing,
+  writerId,
+} from '../replica/state.ts'
 import { isBlank, isSame, judge, type Source, statusUnder } from './members.ts'
 import { inherit } from './settling.ts'
 
@@ -92,7 +99,7 @@ export function compareMembers(state: ReplicaState, cx: Context): void {
   cx.after('compare members', timing.compareMs, () => compareMembers(state, cx), { upkeep: true })
   const { status } = replica
   const ensemble = membersOf(state)
-  cx.send(pid(`${args.id}-writer`, args.node), Members, { ensemble, status })
+  cx.send(pid(writerId(args), args.node), Members, { ensemble, status })
   // A removed replica may be the only one that knows of its removal.
   if (status !== 'VOTING' && (status !== 'REMOVED' || state.quorate)) return
   whenDurable(state, cx, () => {

@@ -7,11 +7,13 @@ import {
   type Read,
   truncatedRead,
 } from '../../../protocol/log.ts'
-import type { Context, Handlers } from '../../../src/runtime/index.ts'
+import { type Context, type Handlers, type Pid, parsePid } from '../../../src/runtime/index.ts'
 import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
+import { whenFlushed } from './lingering.ts'
 import { decodeBody, recordKey } from './records.ts'
 import { learnedTo } from './replica.ts'
-import { membersOf, type ReplicaState } from './state.ts'
+import { isMember, membersOf, type ReplicaState, timing, WAITERS_MAX, writerId } from './state.ts'
+import { learnAll } from './waiters.ts'
 
 /** Limits of one answer: number of positions and total size of bodies. */
 const ANSWER_POSITIONS_MAX = 1_024
@@ -24,29 +26,28 @@ type Messages = readonly [typeof Fetch, typeof Positions, typeof Read]
 
 export const reading: Handlers<ReplicaState, Messages> = {
   POSITIONS(state, { report_disk }, cx) {
-    const { status, begin, end, promised, generations } = state.replica
-    const ensemble = membersOf(state)
-    const { replicas } = ensemble
-    const learned = learnedTo(state.replica)
-    const positions = { status, begin, end, promised, generations, learned, replicas, ensemble }
-    if (state.diskError === undefined) return cx.reply(positions)
-    const [{ code, message }, { path }] = [state.diskError, state.args]
-    // Readers and backups must not take it for an empty replica.
-    if (!report_disk) return cx.refuse(failure('STORAGE_FAILED', { path, reason: message }))
-    cx.reply({ ...positions, status: 'RETURNING', disk_error: { code, path, message } })
+    const held = cx.hold()
+    const answer = () => {
+      const { status, begin, end, promised, generations } = state.replica
+      const ensemble = membersOf(state)
+      const { replicas } = ensemble
+      const learned = learnedTo(state.replica)
+      const positions = { status, begin, end, promised, generations, learned, replicas, ensemble }
+      if (state.diskError === undefined) return cx.answer(held, positions)
+      const [{ code, message }, { path }] = [state.diskError, state.args]
+      // Readers and backups must not take it for an empty replica.
+      if (!report_disk) return cx.deny(held, failure('STORAGE_FAILED', { path, reason: message }))
+      cx.answer(held, { ...positions, status: 'RETURNING', disk_error: { code, path, message } })
+    }
+    // The log's own actors ask for votes and promises, which do not wait at the writer.
+    if (isOfLog(state, cx.from)) answer()
+    else whenFlushed(state, cx, answer)
   },
 
   READ(state, { from, to }, cx) {
-    const { replica, args } = state
-    const refuse = (position: number, reason: string) =>
-      cx.refuse(failure('LOG_POSITION', { log: args.id, position, reason }))
-    if (to < from) return refuse(from, `the range ends at ${to}`)
-    if (from < replica.begin) return cx.refuse(truncatedRead(args.id, from, replica.begin))
-    if (to > replica.end) return refuse(to, `the log ends at ${replica.end}`)
-    const [gap] = replica.learned.gaps(from, to)
-    if (gap !== undefined) return refuse(gap[0], 'this replica has not learned the entry')
+    const { args } = state
     const held = cx.hold()
-    readLearned(state, cx, from, to, (found) => {
+    const answer = (found: Entry[]) => {
       if (found.length === 0)
         return cx.deny(held, truncatedRead(args.id, from, state.replica.begin))
       const entries = found.flatMap(({ position, body }) =>
@@ -57,6 +58,17 @@ export const reading: Handlers<ReplicaState, Messages> = {
         skipped: found.length - entries.length,
         next: from + found.length,
       })
+    }
+    whenArrived(state, cx, from, to, () => {
+      const { replica } = state
+      const refuse = (position: number, reason: string) =>
+        cx.deny(held, failure('LOG_POSITION', { log: args.id, position, reason }))
+      if (to < from) return refuse(from, `the range ends at ${to}`)
+      if (from < replica.begin) return cx.deny(held, truncatedRead(args.id, from, replica.begin))
+      if (to > replica.end) return refuse(to, `the log ends at ${replica.end}`)
+      const [gap] = replica.learned.gaps(from, to)
+      if (gap !== undefined) return refuse(gap[0], 'this replica has not learned the entry')
+      readLearned(state, cx, from, to, answer)
     })
   },
 
@@ -76,6 +88,46 @@ export const reading: Handlers<ReplicaState, Messages> = {
       cx.answer(held, { begin: replica.begin, entries }),
     )
   },
+}
+
+function isOfLog({ args }: ReplicaState, sender: Pid): boolean {
+  return [args.id, writerId(args)].includes(parsePid(sender).id)
+}
+
+/** Calls `then` when no part of a range is still delayed by a writer. */
+function whenArrived(
+  state: ReplicaState,
+  cx: Context,
+  from: number,
+  to: number,
+  then: () => void,
+): void {
+  const { begin, learned } = state.replica
+  const mayCatchUp = () => isMember(state) && state.waiters.length < WAITERS_MAX
+  if (from < begin || learned.gaps(from, to).length === 0) then()
+  else
+    whenFlushed(state, cx, (isFlushed) => {
+      if (!isFlushed && mayCatchUp()) findDelayed(state, cx, then)
+      else then()
+    })
+}
+
+/** Learns the entries that a lost writer may have delayed. That needs a quorum, so it has a time limit. */
+function findDelayed(state: ReplicaState, cx: Context, then: () => void): void {
+  const { lingering } = state
+  const timer = `delayed ${++state.looks}`
+  let isOpen = true
+  const end = () => {
+    if (!isOpen) return
+    isOpen = false
+    cx.cancel(timer)
+    then()
+  }
+  cx.after(timer, timing.findDelayedMs, end)
+  learnAll(state, cx, 1, () => {
+    if (state.lingering === lingering) state.lingering = undefined
+    end()
+  })
 }
 
 /**

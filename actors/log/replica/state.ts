@@ -16,6 +16,10 @@ export const timing = {
   requestMs: 3_000,
   /** Time until another replica is asked for learned positions if one does not answer. */
   fetchTimeoutMs: 200,
+  /** How long a reader waits for a writer that lingers, beyond its `lingerMs`. */
+  flushMs: 200,
+  /** How long a read waits for the entries that a lost writer may have delayed. */
+  findDelayedMs: 4_500,
   fillRetryMs: [100, 200],
   recoverAttemptMs: 10_000,
   recoverRetryMs: [500, 1_000],
@@ -76,6 +80,13 @@ export interface Inherited {
   readonly leasedUntilMs: number
 }
 
+/** A writer that may have confirmed more entries than it has announced. */
+export interface Lingering {
+  readonly writer: Pid
+  /** Without another announcement, the writer counts as lost after this time of the monotonic clock. */
+  readonly untilMs: number
+}
+
 export interface ReplicaState {
   readonly args: LogArgs
   replica: Replica
@@ -100,6 +111,7 @@ export interface ReplicaState {
   recoverTo: number | undefined
   /** Counts readers' checks for positions that a writer may still announce. */
   looks: number
+  lingering: Lingering | undefined
   /** Limited to WAITERS_MAX. */
   waiters: Waiter[]
   /** Counts the catch-up actors. */
@@ -135,6 +147,7 @@ export function newState(args: LogArgs): ReplicaState {
     surveys: 0,
     recoverTo: undefined,
     looks: 0,
+    lingering: undefined,
     waiters: [],
     catchUps: 0,
     catchingUp: false,
@@ -163,6 +176,10 @@ export function otherMembers(state: ReplicaState): string[] {
 /** The replica of a node, in any incarnation. */
 export function replicaOf({ id }: Pick<LogArgs, 'id'>, node: string): Pid {
   return pid(id, node)
+}
+
+export function writerId({ id }: Pick<LogArgs, 'id'>): string {
+  return `${id}-writer`
 }
 
 /** A duration from the range. */

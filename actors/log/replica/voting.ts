@@ -6,6 +6,7 @@ import { isCurrent } from '../members/member-handlers.ts'
 import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
 import { leased, remainingFor } from './lease.ts'
 import { grant, refusesLease } from './lease-handlers.ts'
+import { noteLingering } from './lingering.ts'
 import { readBody } from './records.ts'
 import * as replicas from './replica.ts'
 import type { ReplicaState } from './state.ts'
@@ -61,14 +62,16 @@ export const voting: Handlers<ReplicaState, Messages> = {
 
   WRITE(state, request, cx) {
     const held = cx.hold()
-    const reply = isCurrent(state, request, cx)
+    const vote = isCurrent(state, request, cx)
       ? replicas.write(state.replica, request)
       : ({ type: 'IGNORED' } as const)
+    const reply = vote.type === 'ACCEPT' ? { ...vote, asks_writer: true } : vote
     whenDurable(state, cx, () => cx.answer(held, reply))
   },
 
   CHOSEN(state, body, cx) {
     replicas.chosen(state.replica, body)
+    noteLingering(state, cx, body.linger_ms)
     afterLearning(state, cx)
   },
 

@@ -9,6 +9,7 @@ import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { askPositions } from '../ability.ts'
 import { catchUp } from './catch-up.ts'
 import { markSoon, whenDurable } from './journal.ts'
+import { whenFlushed } from './lingering.ts'
 import { collects, learnedTo, missing } from './replica.ts'
 import {
   isMember,
@@ -32,13 +33,9 @@ export const catchUpHandlers: Handlers<ReplicaState, readonly [typeof CatchUp, t
       return
     }
     const held = cx.hold()
-    const learn = (end: number) =>
-      waitFor(state, cx, end, proposal, () => cx.answer(held, { to: end }))
-    if (to !== undefined) learn(to)
-    else
-      askHowFar(state, cx, (learned, written) =>
-        waitFor(state, cx, learned, proposal, () => leaveToWriter(state, cx, written, learn)),
-      )
+    const answer = (end: number) => cx.answer(held, { to: end })
+    if (to !== undefined) waitFor(state, cx, to, proposal, () => answer(to))
+    else whenFlushed(state, cx, () => learnAll(state, cx, proposal, answer))
   },
 
   CAUGHT_UP(state, _body, cx) {
@@ -53,6 +50,19 @@ export const catchUpHandlers: Handlers<ReplicaState, readonly [typeof CatchUp, t
     // The replica drops what it is given, so it would fetch the same entries without a pause.
     else cx.after('catch up again', timing.lagMs, again)
   },
+}
+
+/** Calls `done` with the end of the log, when everything up to it is learned and durable. */
+export function learnAll(
+  state: ReplicaState,
+  cx: Context,
+  proposal: number,
+  done: (end: number) => void,
+): void {
+  const learn = (end: number) => waitFor(state, cx, end, proposal, () => done(end))
+  askHowFar(state, cx, (learned, written) =>
+    waitFor(state, cx, learned, proposal, () => leaveToWriter(state, cx, written, learn)),
+  )
 }
 
 /**

@@ -5,7 +5,7 @@ import type { Context } from '../../../src/runtime/index.ts'
 import { haveSameNames, isSame } from '../members/members.ts'
 import { send } from './appending.ts'
 import * as coordinators from './coordinator.ts'
-import { flush } from './outbox.ts'
+import { close } from './outbox.ts'
 import { release, stepDown, type WriterState } from './writer-state.ts'
 
 export function followMembers(
@@ -23,7 +23,7 @@ export function followMembers(
     state.owesLease = status === 'REMOVED' && wasElected && lease !== undefined
     stepDown(state, cx, `the replica on this node is ${status}`)
   }
-  flush(state, cx)
+  close(state, cx)
   for (const batch of coordinators.changeEnsemble(coordinator, ensemble)) send(state, cx, batch)
   if (coordinator.phase === 'ELECTED' && lease !== undefined && owner !== undefined) {
     cx.send(owner, Members, { ensemble, status })

@@ -4,7 +4,7 @@ import { type Body, Demoted, type Lease, Release } from '../../../protocol/log.t
 import type { Context, Pid, ReplyTo } from '../../../src/runtime/index.ts'
 import { type LogArgs, replicaOf } from '../replica/state.ts'
 import * as coordinators from './coordinator.ts'
-import { flush, newOutbox, type Outbox } from './outbox.ts'
+import { close, newOutbox, type Outbox } from './outbox.ts'
 import type { VoteReporter } from './vote-reports.ts'
 
 /** A request that waits for an append. */
@@ -28,12 +28,16 @@ export interface WriterState extends VoteReporter {
   shortestMs: number
   /** Appends without a position. */
   queue: Pending[]
+  /** Batches will be formed soon. */
+  isGathering: boolean
   /** Requests by the position that they wait for. */
   readonly held: Map<number, Pending>
   pendingBytes: number
   readonly outbox: Outbox
   /** The quorum that was first to accept the latest batch. */
   fastest: readonly string[]
+  /** How long the latest batches took to be chosen, on average. */
+  usualMs: number
   /** It was removed while it held a lease, which it has not returned yet. */
   owesLease: boolean
 }
@@ -50,10 +54,12 @@ export function newWriter(args: LogArgs): WriterState {
     leasedUntilMs: 0,
     shortestMs: 0,
     queue: [],
+    isGathering: false,
     held: new Map(),
     pendingBytes: 0,
     outbox: newOutbox(),
     fastest: [],
+    usualMs: 0,
     votes: {},
     telling: false,
     owesLease: false,
@@ -88,7 +94,7 @@ export function stepDown(
   // Releases replicas that have leased themselves to a lost election.
   if (coordinator.phase === 'ELECTING' || coordinator.phase === 'FILLING') release(state, cx)
   const epoch = coordinator.proposal
-  flush(state, cx)
+  close(state, cx)
   state.term++
   coordinators.resign(coordinator)
   cx.cancel('lease end')

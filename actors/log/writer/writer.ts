@@ -1,6 +1,6 @@
 /**
  * The writer of a log on this node. It is elected for an owner and then appends for it; the cluster has one
- * elected writer at a time. Appends that arrive while others are in flight share the next messages. Several
+ * elected writer at a time. Appends that arrive together share their messages. Several
  * messages are in flight at a time, and are answered in the order of their positions.
  *
  * Supervised beside its replica. If it is lost, its unanswered appends may or may not be in the log. The owner
@@ -8,10 +8,11 @@
  */
 import { failure } from '../../../protocol/errors.ts'
 import { writerMessages } from '../../../protocol/log.ts'
-import { type ChildSpec, child, table } from '../../../src/runtime/index.ts'
-import type { LogArgs } from '../replica/state.ts'
+import { type ChildSpec, child, parsePid, table } from '../../../src/runtime/index.ts'
+import { type LogArgs, writerId } from '../replica/state.ts'
 import { enqueueAppend } from './appending.ts'
 import { confirm, elect, skipEpochs } from './electing.ts'
+import { flushTo } from './outbox.ts'
 import { followMembers } from './writer-members.ts'
 import {
   newWriter,
@@ -26,7 +27,7 @@ import {
 const ENTRY_BYTES_MAX = 8 * 1024 * 1024
 
 export function writer(args: LogArgs): ChildSpec {
-  return child({ id: `${args.id}-writer`, behaviour, args, restart: 'permanent' })
+  return child({ id: writerId(args), behaviour, args, restart: 'permanent' })
 }
 
 const behaviour = table<WriterState, typeof writerMessages, LogArgs>({
@@ -73,6 +74,11 @@ const behaviour = table<WriterState, typeof writerMessages, LogArgs>({
     SKIP_EPOCHS(state, { epoch, to }, cx) {
       if (writes(state, epoch)) skipEpochs(state, to, cx)
       else cx.refuse(notWriter(state, epoch, 'a newer epoch has begun'))
+    },
+
+    FLUSH(state, _body, cx) {
+      flushTo(state, cx, parsePid(cx.from).node)
+      cx.reply({})
     },
 
     MEMBERS(state, { ensemble, status }, cx) {

@@ -60,8 +60,6 @@ const SURVEY_MS = 1000
 const HURRIED_MS = 250
 const REPORT_MS = 2000
 const CHANGE_MS = 20_000
-/** All requests go to the writer's node, so the other replicas may be this far behind. */
-const LINGER_MS = 20
 const WAKE_MS = 3_600_000
 
 type Args = Parameters<typeof settingsOf>[0]
@@ -170,7 +168,7 @@ function begin(keeper: Keeper, cx: Context): void {
 function startLog(keeper: Keeper, cx: Context): void {
   const { node, path, replicas } = keeper.settings
   const first = { replicas: [node], join: node !== replicas[0], autoInitialize: false }
-  keeper.log = cx.spawn(log({ id: LOG_ID, node, path, lingerMs: LINGER_MS, ...first }))
+  keeper.log = cx.spawn(log({ id: LOG_ID, node, path, ...first }))
 }
 
 function survey(keeper: Keeper, cx: Context): void {
