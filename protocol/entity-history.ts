@@ -32,6 +32,8 @@ export const HistoryEntry = Type.Object({
   /** The number of failed attempts, and the time of the first one if there were several and that is known. */
   failures: Type.Optional(Type.Integer()),
   first_ms: Type.Optional(Type.Number()),
+  /** The id of the run of a job that was submitted, or has ended. */
+  job_run: Type.Optional(Type.String()),
   /** Only with `historyBodies`. A body that is too large leaves only its size. */
   body: Type.Optional(Type.Unknown()),
   body_bytes: Type.Optional(Type.Integer()),
@@ -58,7 +60,7 @@ export const ReadHistory = message(
   Type.Object({ id: Type.String(), after: Type.Optional(Type.String()) }),
 )
 
-/** A promise, callback or observable that an entity waits for. */
+/** A promise, job, callback or observable that an entity waits for. */
 export const AwaitedPromise = Type.Object({
   id: Type.String(),
   /** From `setup({ actors })`, or else its id. */
@@ -72,6 +74,11 @@ export const AwaitedPromise = Type.Object({
   /** In the last attempt, the promise has succeeded. `error` is from the turn that took its result. */
   has_succeeded: Type.Optional(Type.Boolean()),
   next_ms: Type.Optional(Type.Number()),
+  /** It is from `fromJob`. `job_run` is the id of its present run, or else of the one that failed last. */
+  is_job: Type.Optional(Type.Boolean()),
+  job_run: Type.Optional(Type.String()),
+  /** Why its node cannot submit the job, or get the result. It keeps trying. */
+  obstacle: Type.Optional(Type.String()),
 })
 export type AwaitedPromise = Static<typeof AwaitedPromise>
 

@@ -22,6 +22,8 @@ import { MAIL_PREFIX, UPGRADED_PREFIX } from './store/record.ts'
 
 export type { EntityAddress, EntityPage } from '../../protocol/entities.ts'
 export type { AwaitedPromise, EntityHistory, HistoryEntry } from '../../protocol/entity-history.ts'
+export type { JobInput } from '../../src/workloads/job-input.ts'
+export type { RunError, RunResult } from '../../src/workloads/run-result.ts'
 export { type EntitiesOfOptions, entitiesOf } from './client/client.ts'
 export { type Closable, connectEntities, type EntitiesClient } from './client/connect.ts'
 export type {
@@ -57,6 +59,7 @@ export type {
   TableEntityOptions,
 } from './define/definition.ts'
 export { entity } from './define/entity.ts'
+export { fromJob } from './define/from-job.ts'
 export { cxOf, entityRef } from './define/plain.ts'
 export type {
   AnyEvent,

@@ -6,4 +6,5 @@ export {
   type MemoryBrokerOptions,
   memoryBroker,
 } from '../adapters/memory/memory-broker.ts'
+export type { TestFailure, TestRun, TestScheduler } from './scheduler.ts'
 export { type Probe, type World, type WorldNodeOptions, type WorldOptions, world } from './world.ts'

@@ -29,6 +29,7 @@ import { realWork } from '../adapters/memory/real-work.ts'
 import { defined } from '../base/defined.ts'
 import type { Behaviour, Context, Outcome } from '../runtime/index.ts'
 import { type Node, type NodeOptions, type Pid, pid, startNode } from '../runtime/index.ts'
+import { TestBooks, type TestScheduler } from './scheduler.ts'
 
 export interface WorldOptions {
   /** Determines all randomness. Default 1. */
@@ -87,6 +88,8 @@ export interface World {
   crash(node: Node): Promise<void>
   /** Adds a probe under the node's root. */
   probe(node: Node, id?: string): Promise<Probe>
+  /** Starts a node `scheduler` that takes the jobs of `fromJob`, and lets the test end their runs. */
+  scheduler(): Promise<TestScheduler>
   advance(ms: number): Promise<void>
   settle(): Promise<void>
   /** Advances the clock until the condition holds. Fails after `limitMs` (default 60,000). */
@@ -131,6 +134,12 @@ export function world(options: WorldOptions = {}): World {
       await clock.settle()
       if (!probe.started) throw new Error(`the probe ${id} did not start`)
       return probe
+    },
+    async scheduler() {
+      const books = new TestBooks(() => clock.now(), self)
+      const node = await self.start('scheduler')
+      await (await self.probe(node)).turn((cx) => books.serve(cx))
+      return { node, runs: books.runs, next: (limitMs) => books.next(limitMs) }
     },
     advance: (ms) => clock.advance(ms),
     settle: () => clock.settle(),

@@ -110,6 +110,45 @@ test('onError gets the last failure of attemptsMax, and at once one that its gua
   await e.w.stop()
 })
 
+test('timeoutMs aborts an attempt, which then counts as a failure', async () => {
+  const signals = []
+  const call = ({ signal }) => new Promise(() => signals.push(signal))
+  const onError = { target: 'idle', actions: assign({ error: ({ event }) => event.error }) }
+  const invokes = { call: { attemptsMax: 2, timeoutMs: 10_000, runningMax: 1 } }
+  const e = await entityWorld([caller(call, { onError, invokes })])
+  const aborted = () => signals.map((signal) => signal.aborted)
+  await e.ask('x', Call)
+  await e.w.advance(9900)
+  assert.equal(aborted(), [false])
+  await e.w.advance(2000)
+  assert.equal(aborted(), [true, false])
+  await e.w.advance(30_000)
+  const { name, code, message } = (await inspect(e)).state.context.error
+  assert.equal([name, code, aborted()], ['TimeoutError', 'TIMEOUT', [true, true]])
+  assert.is(message, 'call has not ended within 10000 ms')
+  await e.w.stop()
+})
+
+test('an error that retryIf rejects is the last: it goes to onError, or is given up', async () => {
+  for (const onError of ['idle', undefined]) {
+    const errors = ['busy', 'declined']
+    const call = () => Promise.reject(new Error(errors.shift()))
+    const retryIf = ({ message }) => message !== 'declined'
+    const invokes = { call: onError ? { retryIf, attemptsMax: 9 } : { retryIf } }
+    const e = await entityWorld([caller(call, { onError, invokes })])
+    await e.ask('x', Call)
+    await e.w.advance(30_000)
+    const { state, failing_invocations } = await inspect(e)
+    const givenUp = [{ id: 'hook', failures: 2, error: 'declined', is_given_up: true }]
+    assert.equal(
+      [state.value, failing_invocations],
+      onError ? ['idle', undefined] : ['calling', givenUp],
+    )
+    assert.equal(errors, [])
+    await e.w.stop()
+  }
+})
+
 test('a promise can reject with an object that has no text', async () => {
   const e = await entityWorld([caller(() => Promise.reject(Object.create(null)))])
   await e.ask('x', Call)

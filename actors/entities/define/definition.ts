@@ -198,13 +198,21 @@ export type SnapshotOf<Machine extends MachineLike> = Machine extends AnyStateMa
 type ContextOf<Machine extends MachineLike> =
   SnapshotOf<Machine> extends { readonly context: infer Context } ? Context : never
 
-/** The limits of one promise, callback or observable of a machine. Each is unlimited by default. */
+/** The limits of one promise, job, callback or observable of a machine. Each is unlimited by default. */
 export interface InvokeLimits {
   /**
    * After this many failures, `onError` gets the last one. Without `onError`, the promise is given
-   * up. An `onError` with a guard takes the errors that it selects at once.
+   * up. An `onError` with a guard takes the errors that it selects at once. For a job, the
+   * default is 1, and each attempt is a new run.
    */
   readonly attemptsMax?: number
+  /**
+   * An attempt that has not ended after this time is aborted, and fails with the code `TIMEOUT`. For
+   * a job, the time in the queue counts too.
+   */
+  readonly timeoutMs?: number
+  /** Whether an error is worth another attempt. If not, it counts as the last one. */
+  retryIf?(error: Error & { readonly code?: unknown }): boolean
   /**
    * Each node runs at most this many at once, for all entities of the type. With 20 on three nodes,
    * a provider sees at most 60 calls at once.

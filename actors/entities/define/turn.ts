@@ -59,6 +59,8 @@ export interface InvocationEvent extends Sent {
   /** The span of the invocation, and the `src` that names it in spans. */
   readonly trace?: TraceContext | undefined
   readonly src?: unknown
+  /** For the result of a job: the key of its attempt, and the id of its run if it got one. */
+  readonly job?: { readonly key: string; readonly id?: string }
 }
 
 /**
@@ -85,16 +87,22 @@ export interface Logic {
   readonly checksum?: number
   /** Whether a machine with this checksum has stored a state. */
   hasStored?(snapshot: Uint8Array): boolean
-  /** Present only if some invocations have a `runningMax` or an `attemptsPerSecondMax`. */
-  readonly pools?: Pools | undefined
+  /**
+   * The limits of each *pool*, which has the invocations that share the `runningMax` or the
+   * `attemptsPerSecondMax` of one key of `invokes` (store/queue.ts).
+   */
+  readonly pools?: ReadonlyMap<string, InvokeLimits>
+  /** Whether the machine has logic from `fromJob`. */
+  readonly hasJobs?: boolean
+  /** The kind of each running invocation of the turn's state, by the invocation's id. */
+  kinds?(turn: Turn): ReadonlyMap<string, InvocationKind>
 }
 
-/** A *pool* has the invocations that share the limits of one key of `invokes` (store/queue.ts). */
-export interface Pools {
-  /** By pool. */
-  readonly limits: ReadonlyMap<string, InvokeLimits>
-  /** The pool of each running invocation of the turn's state, by the invocation's id. */
-  of(turn: Turn): Map<string, string | undefined>
+/** What a commit must know of an invocation. */
+export interface InvocationKind {
+  readonly pool: string | undefined
+  readonly isJob: boolean
+  readonly timeoutMs: number | undefined
 }
 
 /** A type of entity as its host sees it. Most fields are options of `entity` (definition.ts). */

@@ -10,6 +10,7 @@
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import type { Pid } from '../../../src/runtime/index.ts'
 import type { Placement } from '../client/placement.ts'
+import type { JobOwner } from '../jobs/owner.ts'
 import type { Storage } from '../store/storage.ts'
 import type { AnswerBudget } from './back-pressure.ts'
 import type { Mailbox } from './mailbox.ts'
@@ -34,6 +35,8 @@ export interface ActivationHost extends Opener, WatchersHost {
   readonly trial: Trial
   /** Limits how many invocations, such as promises, run at once. */
   readonly slots: Slots
+  /** Submits and releases the jobs of this node's entities, and learns of their ends. */
+  readonly jobs: JobOwner
   readonly telemetry: Telemetry
   readonly metrics: HostMetrics
   /** Limits the answers that their callers have not received yet. */

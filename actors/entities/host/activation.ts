@@ -23,8 +23,9 @@ import { type EntityAddress, ERASE, INSPECT, RETRY, WATCH } from '../../../proto
 import { invariant } from '../../../src/base/invariant.ts'
 import type { AskError } from '../../../src/runtime/index.ts'
 import type { InvocationEvent, Turn } from '../define/turn.ts'
-import { Change } from '../store/change.ts'
+import { Change, EXCESS } from '../store/change.ts'
 import { decodeData, encodeData } from '../store/data.ts'
+import { changeJob, type JobChange } from '../store/jobs.ts'
 import { sum } from '../store/receipts.ts'
 import { dueName, ENTITY_PREFIX, type FailingRun, nameOf } from '../store/record.ts'
 import { isExpired } from '../store/state-index.ts'
@@ -45,6 +46,7 @@ import { Invocations } from './invocations.ts'
 import { type Mail, sizeOfMail } from './mailbox.ts'
 import { openEntity } from './opening.ts'
 import { isRemoval } from './operations.ts'
+import { recordSubmission } from './recording.ts'
 import { type Request, Requests } from './requests.ts'
 import type { Work } from './spans.ts'
 import type { Lane, TurnTaker } from './turn-queue.ts'
@@ -93,6 +95,8 @@ export class Activation implements TurnTaker {
    * The tickets passed to `call`, until the next commit shows whether the record still has them.
    */
   readonly #calls: string[] = []
+  /** What was passed to `changeJob`, until the entity has its next turn. */
+  readonly #jobChanges: Array<{ key: string; change: JobChange; then(isKnown: boolean): void }> = []
   /** The failures of invocations whose pauses end with the next commit. */
   #resumed: readonly FailingRun[] | undefined
   readonly #alarm: Alarm
@@ -127,7 +131,7 @@ export class Activation implements TurnTaker {
 
   /** Whether the entity is still loading, has uncommitted turns, or has work in its inbox. */
   get isBusy(): boolean {
-    return !this.#instance || this.hasChanges || this.#inbox.size > 0
+    return !this.#instance || this.hasChanges || this.#inbox.size + this.#jobChanges.length > 0
   }
 
   /**
@@ -201,6 +205,16 @@ export class Activation implements TurnTaker {
     this.#calls.push(ticket)
     if (this.#instance !== undefined) this.#open()
     else this.#wait('promises')
+  }
+
+  /**
+   * Changes the job with this key in the record, or drops it if `change` returns undefined.
+   * @param then is called after the commit, with whether the record had the key. It is not called if
+   *   the activation is dropped first, or the entity has a problem
+   */
+  changeJob(key: string, change: JobChange, then: (isKnown: boolean) => void): void {
+    this.#jobChanges.push({ key, change, then })
+    this.#wait('promises')
   }
 
   /** Starts the invocations with these failures again before their pauses are over. */
@@ -314,7 +328,7 @@ export class Activation implements TurnTaker {
   #waitForAll(): void {
     for (const lane of this.#inbox.lanes) this.#wait(lane)
     if (this.#inbox.size === 0 || this.#inbox.hasOnlyLate)
-      this.#wait(this.#calls.length > 0 ? 'promises' : 'timers')
+      this.#wait(this.#calls.length + this.#jobChanges.length > 0 ? 'promises' : 'timers')
   }
 
   /** Returns the open change. Opening a change plans a commit, even if the change stays empty. */
@@ -347,6 +361,7 @@ export class Activation implements TurnTaker {
     const nowMs = this.#host.cx.now()
     if (instance.original && this.#host.owns(this.address)) instance.original = undefined
     if (!instance.original && isExpired(instance, nowMs)) instance.expire(this.#open())
+    if (this.#jobChanges.length > 0) this.#changeJobs(instance)
     const overdue = this.#deliveries.timersUntil(nowMs)
     // Timers that keep setting each other, as with a delay of 0 ms, must not use up every slice. So
     // after a timer that was set since the last item of the inbox, the inbox is owed one turn, even
@@ -380,6 +395,19 @@ export class Activation implements TurnTaker {
     }
     const near = this.#deliveries.timersUntil(nowMs + HORIZON_MS)
     this.#alarm.set(nowMs, near, this.#invocations?.dueMs, this.hasChanges)
+  }
+
+  #changeJobs(instance: Instance): void {
+    const changes = this.#jobChanges.splice(0)
+    if (instance.problem || instance.original) return
+    const open = this.#open()
+    open.allow(EXCESS.background)
+    for (const { key, change, then } of changes) {
+      const submitted = (name: string, id: string) => recordSubmission(instance, name, id, open)
+      const isKnown = changeJob(instance.record, key, (job) => change(job, submitted))
+      open.isWrite ||= isKnown
+      open.effects.push(() => then(isKnown))
+    }
   }
 
   /**
@@ -602,11 +630,13 @@ export class Activation implements TurnTaker {
    */
   #invoke(instance: Instance, record: Instance['record']): void {
     invariant(!this.#isCommitting, 'invocations start only after their commit')
-    if (!this.#invocations?.size && this.#commands.length + record.running.length === 0) return
-    const { cx, crashes, slots, failures } = this.#host
+    const hasWork = this.#commands.length + record.running.length > 0 || record.jobs !== undefined
+    if (!this.#invocations?.size && !hasWork) return
+    const { cx, crashes, slots, failures, jobs } = this.#host
     const commands = this.#commands.splice(0)
     if (instance.problem || instance.original || !this.#host.owns(this.address))
       return void this.abortInvocations()
+    for (const { key, is_over } of record.jobs ?? []) if (is_over) jobs.release(this.address, key)
     const guard = (run: string, code: () => void) =>
       this.#guard(() => crashes.during(this.name, run, 'an invoked actor', code))
     this.#invocations ??= new Invocations({
@@ -614,7 +644,9 @@ export class Activation implements TurnTaker {
       slots,
       failures,
       guard,
+      jobs,
       entity: this.name,
+      changeJob: (key, change, then) => this.changeJob(key, change, then),
       startSpan: (invoked) => this.#host.telemetry.spans?.invocation(this.address, invoked),
       restore: (committed) => instance.restore(committed),
       hear: (heard) => {

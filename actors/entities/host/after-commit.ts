@@ -36,5 +36,5 @@ export function reportCommit(
   // it.
   if (!isOwn) return
   host.metrics.note(name, record)
-  host.troubles.note(name, troublesOf(instance, deliveries))
+  host.troubles.note(name, troublesOf(instance, deliveries, host.jobs))
 }

@@ -70,3 +70,19 @@ export function endPauses(record: EntityRecord, failures: readonly FailingRun[])
 export function wantedRuns(record: EntityRecord): readonly string[] {
   return record.failing ? record.running.filter((run) => !isGivenUp(record, run)) : record.running
 }
+
+/**
+ * Forgets the failures for an update to a higher version, which may contain the fix. A job keeps its
+ * failed attempts, because an update must not run it again.
+ */
+export function forgetFailures(record: EntityRecord): void {
+  const kept = record.failing?.filter(({ failed_jobs }) => failed_jobs !== undefined) ?? []
+  if (kept.length > 0) record.failing = kept
+  else delete record.failing
+}
+
+/** The failure of an attempt that has exceeded its `timeoutMs`. */
+export function timeoutError(what: string, timeoutMs: number): Error {
+  const error = new Error(`${what} has not ended within ${timeoutMs} ms`)
+  return Object.assign(error, { name: 'TimeoutError', code: 'TIMEOUT' })
+}

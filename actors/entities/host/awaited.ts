@@ -8,6 +8,8 @@
  */
 import type { AwaitedPromise } from '../../../protocol/entity-history.ts'
 import { defined } from '../../../src/base/defined.ts'
+import type { JobOwner } from '../jobs/owner.ts'
+import { isAtScheduler, jobOf } from '../store/jobs.ts'
 import { ticketOf } from '../store/queue.ts'
 import { isStoredReference, replaced } from '../xstate/references.ts'
 import type { StoredChild, StoredSnapshot, StoredTree } from '../xstate/stored.ts'
@@ -29,7 +31,7 @@ import type { Slots } from './slots.ts'
 export function promisesOf(
   { record, name, nowMs }: Instance,
   stored: StoredTree,
-  slots: Slots,
+  { slots, jobs }: { readonly slots: Slots; readonly jobs: Pick<JobOwner, 'obstacle'> },
 ): AwaitedPromise[] {
   // Unlisted actors are children that no parent lists, but that may still run.
   const unlisted = (stored.unlisted ?? []).flatMap((child) => withDescendants('', child))
@@ -43,7 +45,10 @@ export function promisesOf(
       again_ms = 0,
       is_given_up,
       has_succeeded,
+      failed_jobs,
+      job_run,
     } = failureOf(record, run) ?? {}
+    const job = jobOf(record, run)
     const queued = record.queued?.find((each) => each.run === run)
     const isQueued = queued !== undefined && !slots.isHolding(ticketOf(queued, name))
     const isPausing = !is_given_up && again_ms > nowMs
@@ -61,6 +66,10 @@ export function promisesOf(
       error,
       has_succeeded,
       next_ms: isPausing ? again_ms : undefined,
+      is_job: job !== undefined || failed_jobs !== undefined || undefined,
+      // While an attempt is being submitted, the run of the former one would mislead.
+      job_run: job?.id ?? (is_given_up || isPausing ? job_run : undefined),
+      obstacle: job && !isAtScheduler(job) ? jobs.obstacle : undefined,
     } as const)
   })
 }

@@ -39,6 +39,7 @@ import {
 import { Caller } from '../client/caller.ts'
 import { Placement } from '../client/placement.ts'
 import type { Hosted } from '../define/turn.ts'
+import { JobOwner } from '../jobs/owner.ts'
 import { idProblem, nameOf } from '../store/record.ts'
 import { Storage } from '../store/storage.ts'
 import { Activation } from './activation.ts'
@@ -123,6 +124,7 @@ class EntityHost implements SweepHost {
   readonly caller: Caller
   readonly startedMs: number
   readonly slots: Slots
+  readonly jobs: JobOwner
   readonly crashes: Crashes
   readonly troubles: Troubles
   readonly overflow: Overflow
@@ -170,6 +172,7 @@ class EntityHost implements SweepHost {
     this.storage = new Storage(cx, this.state)
     this.startedMs = cx.now()
     this.slots = new Slots(this, args.types.values())
+    this.jobs = new JobOwner(this)
     this.answers = new AnswerBudget(cx)
     // The callback runs when the placement changes: the host lets go of all that is no longer its
     // own.
@@ -505,11 +508,13 @@ function tick(host: EntityHost, cx: Context): void {
   host.timers.request()
   host.slots.tick()
   host.tickets.tick()
+  host.jobs.tick()
   host.mail.request()
   host.overflow.request()
   if (host.rollout.check()) host.hasNewShare = true
   if (host.hasNewShare) {
     host.records.request()
+    host.jobs.findRuns()
     host.troubles.findUnhosted()
   }
   host.hasNewShare = false

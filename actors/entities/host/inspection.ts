@@ -11,7 +11,9 @@
 
 import type { AwaitedPromise } from '../../../protocol/entity-history.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import type { JobOwner } from '../jobs/owner.ts'
 import { decodeData } from '../store/data.ts'
+import { isAtScheduler } from '../store/jobs.ts'
 import { type EntityRecord, messageIdOf } from '../store/record.ts'
 import { positionOf } from '../store/state-index.ts'
 import { isMessage } from '../store/stored-messages.ts'
@@ -83,7 +85,7 @@ export interface Inspection {
 export function inspect(
   instance: Instance,
   { misfits }: Deliveries,
-  { cx: { node }, slots }: { readonly cx: Context; readonly slots: Slots },
+  host: { readonly cx: Context; readonly slots: Slots; readonly jobs: JobOwner },
   body: Uint8Array,
 ): Inspection {
   const { record, problem, type } = instance
@@ -93,7 +95,7 @@ export function inspect(
   try {
     state = record.snapshot && decodeData(record.snapshot)
     if (record.running.length > 0 && !problem && decoded(body) === true)
-      promises = promisesOf(instance, state as StoredTree, slots)
+      promises = promisesOf(instance, state as StoredTree, host)
     // `shown` shortens the snapshot for people. An entity with a problem shows all of its snapshot,
     // because the author of a migration needs every field.
     if (state && !problem) state = type.logic.shown?.(state) ?? state
@@ -101,7 +103,7 @@ export function inspect(
     // The snapshot cannot be decoded. `problem` has the reason, and the other fields still help.
   }
   return {
-    node,
+    node: host.cx.node,
     version: record.version,
     ...(state !== undefined && { state }),
     ...(type.machine &&
@@ -119,7 +121,7 @@ export function inspect(
     ...(promises && { promises }),
     ...(record.failing && {
       failing_invocations: record.failing.map(
-        ({ run, failed_ms, again_ms, has_succeeded, ...shown }) => shown,
+        ({ run, failed_ms, again_ms, has_succeeded, failed_jobs, job_run, ...shown }) => shown,
       ),
     }),
     deferred: record.deferred.map(({ type }) => type),
@@ -140,7 +142,8 @@ function sinceOf({ since_ms, entered }: EntityRecord): number | undefined {
  * - a reminder or a deferred message that is a misfit, at once, because waiting will not help;
  * - a timer that has failed 3 times or more;
  * - an invocation that is given up, or that has failed 3 times or more, most recently within the
- *   last 10 minutes. A callback whose fifth failure was at 12:00 is listed until 12:10.
+ *   last 10 minutes. A callback whose fifth failure was at 12:00 is listed until 12:10;
+ * - a job that the node cannot submit, stop or read, because of an obstacle that has lasted.
  *
  * The result also has `HOLDS_MESSAGES` if deferred or failing messages wait in the record. That is
  * not a trouble, but lets sent.ts find those messages.
@@ -148,6 +151,7 @@ function sinceOf({ since_ms, entered }: EntityRecord): number | undefined {
 export function troublesOf(
   { record, problem, nowMs }: Instance,
   { misfits }: Deliveries,
+  { obstacle }: JobOwner,
 ): Finding[] {
   const holds =
     record.deferred.length > 0 || record.timers.some((each) => each.failures && isMessage(each))
@@ -172,6 +176,8 @@ export function troublesOf(
     if (is_given_up || (failures >= FAILURES_MIN && nowMs < failed_ms + RECOVERED_MS))
       troubles.push({ kind: 'failing', reason })
   }
+  if (obstacle !== undefined && record.jobs?.some((job) => job.is_over || !isAtScheduler(job)))
+    troubles.push({ kind: 'failing', reason: `its job waits: ${obstacle}` })
   for (const deferred of record.deferred) {
     const misfit = misfits.get(deferred.event)?.misfit
     if (misfit === undefined) continue

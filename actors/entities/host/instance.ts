@@ -33,12 +33,14 @@ import {
   encodeOutcome,
   type Hosted,
   type InvocationEvent,
+  type InvocationKind,
   LimitError,
   Turn,
   type TurnEnvironment,
 } from '../define/turn.ts'
 import { type Change, EXCESS } from '../store/change.ts'
 import { checksumOf, decodeData, UnstorableError } from '../store/data.ts'
+import { endJob, jobOf } from '../store/jobs.ts'
 import { copiesIn } from '../store/old-answers.ts'
 import { type Attempt, KEYS_BYTES_MAX, Receipts, sum } from '../store/receipts.ts'
 import {
@@ -53,7 +55,7 @@ import type { MachineLogic } from '../xstate/machine.ts'
 import type { Tree } from '../xstate/tree.ts'
 import { keepFailing } from './attempts.ts'
 import { revealsCreation } from './first-turn.ts'
-import type { Invocations } from './invocations.ts'
+import type { Invocations, Verdict } from './invocations.ts'
 import { releaseMissing } from './message-outcomes.ts'
 import { isRemoval, operate } from './operations.ts'
 import { type Cause, recordFailure, recordTurn } from './recording.ts'
@@ -97,8 +99,8 @@ export class Instance {
    * there was something to erase, even if the entity has no snapshot.
    */
   hadRemains = false
-  /** Caches `poolOf` by run, because finding the pools restores the whole machine. */
-  #pools: ReadonlyMap<string, string | undefined> | undefined
+  /** Caches `kindOf` by run, because finding the kinds restores the whole machine. */
+  #kinds: ReadonlyMap<string, InvocationKind> | undefined
   readonly env: TurnEnvironment
   readonly #taken: (turn: Turn, change: Change) => void
 
@@ -295,33 +297,56 @@ export class Instance {
 
   /**
    * Runs the turn for an event of an invocation, such as a promise's result. If that turn throws,
-   * nobody would send the event again. So the invocation fails, and starts again after a pause.
+   * nobody would send the event again. So the invocation fails, and starts again after a pause. A job
+   * then runs again only if it has failed itself. Otherwise the same result gets another turn.
    */
   hear(heard: InvocationEvent, change: Change, invocations: Invocations): void {
     const { record } = this
+    const { run, job } = heard
     // The machine may have left the invoking state while the event was waiting.
-    if (!record.running.includes(heard.run)) return void invocations.noteDropped(heard)
+    if (!record.running.includes(run) || (job && job.key !== jobOf(record, run)?.key))
+      return void invocations.noteDropped(heard)
     const { type: event, error } = heard.event as { type: string; error?: unknown }
-    const cause: Cause = { kind: 'promise', event, error: heard.isResult ? error : undefined }
+    const isFailure = heard.isResult === true && 'error' in heard.event
+    const cause: Cause = {
+      kind: 'promise',
+      event,
+      error: isFailure ? error : undefined,
+      job: job?.id,
+    }
+    let verdict: Verdict | undefined
     try {
       const turn = this.begin()
-      this.#machine.hear(turn, heard, invocations.hasAttemptsLeft(heard.run))
+      if (isFailure) verdict = invocations.judge(run, error)
+      this.#machine.hear(turn, heard, verdict === 'retry')
       this.#finish(turn, change, cause)
-    } catch (error) {
-      this.#failureOf(error, heard.event.type)
+    } catch (thrown) {
+      // The machine has not taken the failure. Anything else that is thrown is a fault of the turn.
+      const isUntaken = verdict !== undefined && thrown === error
+      if (isUntaken && heard.isFromHost) {
+        this.env.telemetry.failed('ENTITY_FAILED')
+        const message = `${this.name}: an attempt has failed: ${reasonOf(error)}`
+        this.env.failures.write(this.name, message, {}, 'warn')
+      } else this.#failureOf(thrown, event)
       // A result that cannot be stored, such as one that takes the snapshot beyond 1 MiB, would
       // fail in every attempt. So the invocation is given up at once, and does not repeat its work.
-      const isUnstorable = error instanceof UnstorableError || error instanceof LimitError
-      const failed = invocations.fail(heard.run, reasonOf(error), heard.isResult && isUnstorable)
+      const isUnstorable = thrown instanceof UnstorableError || thrown instanceof LimitError
+      const isFinal =
+        (verdict === 'last' && (isUntaken || !job)) || (heard.isResult && isUnstorable)
+      const failed = invocations.fail(run, reasonOf(thrown), isFinal)
       if (failed && event.startsWith('xstate.done.')) failed.has_succeeded = true
-      keepFailing(record, failed)
-      if (failed !== undefined)
-        recordFailure(
-          this,
-          cause,
-          { ...failed, work: failed.run, isGivenUp: failed.is_given_up },
-          change,
+      if (failed && job && isUntaken) {
+        Object.assign(
+          failed,
+          defined({ failed_jobs: (failed.failed_jobs ?? 0) + 1, job_run: job.id }),
         )
+        endJob(record, job.key)
+      }
+      keepFailing(record, failed)
+      // Each run of a job keeps an entry of its own, with its id.
+      const work = job?.key ?? run
+      if (failed !== undefined)
+        recordFailure(this, cause, { ...failed, work, isGivenUp: failed.is_given_up }, change)
       change.allow(EXCESS.background)
       change.isWrite = true
     }
@@ -335,15 +360,16 @@ export class Instance {
     return this.#machine.restore(this.#reading(record))
   }
 
-  /** The pool of a run: the limit that the run shares with runs of other entities, if any. */
-  poolOf(run: string): string | undefined {
-    const { pools } = this.type.logic
+  /** Whether a run is a job, and which limits it has. Undefined if it needs neither a key nor a pool. */
+  kindOf(run: string): InvocationKind | undefined {
+    const { logic } = this.type
     try {
-      if (pools && !this.#pools?.has(run)) this.#pools = pools.of(this.#reading(this.record))
+      if ((logic.pools?.size || logic.hasJobs) && !this.#kinds?.has(run))
+        this.#kinds = logic.kinds?.(this.#reading(this.record))
     } catch {
       // The start of the invocation throws the same error, and reports it.
     }
-    return this.#pools?.get(run)
+    return this.#kinds?.get(run)
   }
 
   /**

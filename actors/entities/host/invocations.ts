@@ -1,5 +1,5 @@
 /**
- * Runs the invocations of one entity: the promises, callbacks and observables of its machine.
+ * Runs the invocations of one entity: the promises, jobs, callbacks and observables of its machine.
  *
  * An invocation starts only once the state that invokes it is stored. Otherwise a node could charge
  * a card and die, and no record would show the charge. So during a turn (one run of the entity's
@@ -13,19 +13,31 @@
  * - A slot is the right to run under a limit that entities share, and a ticket is the stored
  *   variable with which a run waits for a slot. With a `runningMax` of 10, an 11th run waits with
  *   its ticket until one of the 10 has ended.
+ * - The attempt of a job (../jobs/attempt.ts) has no real actor. Aborting it here leaves the job
+ *   running, so that the entity can move or leave memory. Only a commit stops a job.
  */
 import { withoutAsyncContext } from '../../../src/base/async-context.ts'
-import type { Context, Span, TraceContext } from '../../../src/runtime/index.ts'
+import { defined } from '../../../src/base/defined.ts'
+import type { Span, TraceContext } from '../../../src/runtime/index.ts'
 import { errorTypeOf } from '../../../src/runtime/tracing/spans.ts'
 import type { InvokeLimits } from '../define/definition.ts'
-import { type InvocationEvent, ITEMS_MAX, type TurnEnvironment } from '../define/turn.ts'
+import { describerOf } from '../define/from-job.ts'
+import {
+  type InvocationEvent,
+  ITEMS_MAX,
+  requireNoPromise,
+  type TurnEnvironment,
+} from '../define/turn.ts'
+import { JobAttempt, type JobHost } from '../jobs/attempt.ts'
+import { jobOf } from '../store/jobs.ts'
 import { needsTicket, ticketOf } from '../store/queue.ts'
-import type { EntityRecord, FailingRun } from '../store/record.ts'
-import type { Command, Sent, StandIn } from '../xstate/exchange.ts'
+import { addressOf, type EntityRecord, type FailingRun } from '../store/record.ts'
+import { traceOfRun } from '../store/traces.ts'
+import { type Command, nameOf, resultFor, type Sent, type StandIn } from '../xstate/exchange.ts'
 import { type Event, INIT, STOP } from '../xstate/internals.ts'
 import { Outside } from '../xstate/outside.ts'
 import { limitsOf, type Tree } from '../xstate/tree.ts'
-import { failureOf, isGivenUp, pauseMs, wantedRuns } from './attempts.ts'
+import { failureOf, isGivenUp, pauseMs, timeoutError, wantedRuns } from './attempts.ts'
 import type { Slots } from './slots.ts'
 
 /** What this node knows of one run. */
@@ -40,6 +52,8 @@ interface Run {
    */
   readonly mailbox: Event[]
   failures: number
+  /** For a job, the attempts that have failed. */
+  failedJobs?: number | undefined
   /** The run's last failure, until a commit has stored that failure. */
   failure?: FailingRun | undefined
   /** When the pause ends. Set only while a run that needs no ticket pauses after a failure. */
@@ -47,10 +61,16 @@ interface Run {
   /** Set while a run that needs a ticket has a slot, or waits for a slot. */
   ticket?: string | undefined
   /** The attempt that is running, if any. */
-  actor?: Outside | undefined
+  actor?: Outside | JobAttempt | undefined
   /** The tracing span of the run's last attempt on this node. */
   span?: Span | undefined
 }
+
+/**
+ * What becomes of a failed attempt. With `retry` it gets another one before `onError`. With `last` it
+ * goes to `onError`, or is given up. With `open` it goes to `onError`, or gets another one.
+ */
+export type Verdict = 'retry' | 'last' | 'open'
 
 /** One attempt of an invocation, as tracing needs it. */
 export interface Invoked {
@@ -65,8 +85,7 @@ export interface Invoked {
 }
 
 /** What the invocations need of their entity and of its host. */
-export interface InvocationsHost {
-  readonly cx: Context
+export interface InvocationsHost extends Pick<JobHost, 'cx' | 'jobs' | 'changeJob'> {
   readonly slots: Slots
   readonly failures: TurnEnvironment['failures']
   /** The name of the entity. */
@@ -107,13 +126,15 @@ export class Invocations {
 
   /**
    * Whether the record has all that is needed to go on later, so that the entity may leave memory:
-   * no attempt runs, no run has a slot, and no events wait for a run. A run that only pauses, or
-   * waits for a slot, does not keep its entity in memory.
+   * no attempt runs on this node, no run has a slot, and no events wait for a run. A run that only
+   * pauses, or waits for a slot or for the scheduler, does not keep its entity in memory.
    */
   get areWaiting(): boolean {
-    for (const { actor, mailbox, ticket } of this.#runs.values())
-      if (actor || mailbox.length > 0 || (ticket && this.#host.slots.isHolding(ticket)))
+    for (const { actor, mailbox, ticket } of this.#runs.values()) {
+      const isBusy = actor instanceof JobAttempt ? !actor.isWaiting : actor !== undefined
+      if (isBusy || mailbox.length > 0 || (ticket && this.#host.slots.isHolding(ticket)))
         return false
+    }
     return true
   }
 
@@ -136,16 +157,27 @@ export class Invocations {
     for (const key of this.#runs.keys()) if (!wanted.has(key)) this.#end(key)
     for (const key of wanted) {
       const run = this.#runs.get(key)
+      if (run?.actor instanceof JobAttempt && !run.actor.follow(jobOf(record, key)))
+        this.#abort(key, run)
       if (run === undefined) this.#add(key)
       else if (run.actor === undefined) this.#request(key, run)
     }
     this.#restored = undefined
   }
 
-  /** Whether the run has an `attemptsMax` that allows another attempt after the present one. */
-  hasAttemptsLeft(key: string): boolean {
+  /**
+   * Decides on the failure of the present attempt. A job without `attemptsMax` has one attempt.
+   * @throws what `retryIf` throws
+   */
+  judge(key: string, error: unknown): Verdict {
     const run = this.#runs.get(key)
-    return run?.actor !== undefined && run.failures + 1 < (run.limits?.attemptsMax ?? 0)
+    if (run?.actor === undefined) return 'open'
+    const isJob = run.actor instanceof JobAttempt
+    const { attemptsMax = isJob ? 1 : undefined, retryIf } = run.limits ?? {}
+    const attempt = (isJob ? (run.failedJobs ?? 0) : run.failures) + 1
+    if (attemptsMax !== undefined && attempt >= attemptsMax) return 'last'
+    if (retryIf && !requireNoPromise(retryIf(error as Error))) return 'last'
+    return attemptsMax === undefined ? 'open' : 'retry'
   }
 
   /**
@@ -158,9 +190,11 @@ export class Invocations {
     const run = this.#runs.get(key)
     if (run?.actor === undefined) return undefined
     const { cx, entity } = this.#host
-    this.#abort(run)
+    // Only `judge` counts the attempts of a job, because taking its result again is not an attempt.
+    const attemptsMax = run.actor instanceof JobAttempt ? undefined : run.limits?.attemptsMax
+    this.#abort(key, run)
     const failures = ++run.failures
-    const is_given_up = isFinal || failures >= (run.limits?.attemptsMax ?? Number.POSITIVE_INFINITY)
+    const is_given_up = isFinal || failures >= (attemptsMax ?? Number.POSITIVE_INFINITY)
     if (is_given_up)
       this.#host.failures.write(
         entity,
@@ -174,6 +208,7 @@ export class Invocations {
       failed_ms: cx.now(),
       error: error.slice(0, 300),
       is_given_up,
+      ...(run.failedJobs !== undefined && { failed_jobs: run.failedJobs }),
       ...(!is_given_up && { again_ms: Math.ceil(cx.now() + pauseMs(failures, cx.random)) }),
     }
     return run.failure
@@ -186,7 +221,7 @@ export class Invocations {
   retryNow(): void {
     for (const run of this.#runs.values()) {
       run.failures = 0
-      run.failure = undefined
+      run.failure = run.failedJobs = undefined
     }
   }
 
@@ -224,6 +259,8 @@ export class Invocations {
     const run = this.#runs.get(key) ?? this.#add(key, standIn)
     if (event.type === INIT) return
     const { actor, span } = run
+    // Like a promise, a job takes no events.
+    if (actor instanceof JobAttempt) return
     if (actor !== undefined && span !== undefined) span.run(() => actor.send(event))
     else if (actor !== undefined) actor.send(event)
     else if (run.mailbox.length < ITEMS_MAX) run.mailbox.push(event)
@@ -263,6 +300,7 @@ export class Invocations {
     if (run.failure !== undefined && run.failure !== failure) return
     run.failure = undefined
     run.failures = failure?.failures ?? 0
+    run.failedJobs = failure?.failed_jobs
     if (!needsTicket(run.limits)) {
       const againMs = failure?.again_ms ?? 0
       run.againMs = againMs > cx.now() ? againMs : undefined
@@ -283,25 +321,32 @@ export class Invocations {
 
   /** Starts one attempt, and gives it the events that have waited. */
   #start(key: string, run: Run, standIn = this.#committed.standIns.get(key)!): void {
+    if (describerOf(standIn.logic) !== undefined) return void this.#startJob(key, run, standIn)
+    const { cx } = this.#host
     const [record, failures, previous] = [this.#record, run.failures, run.span?.context]
     const isResumed = run.isLoaded && previous === undefined
     const span = this.#host.startSpan({ record, run: key, standIn, failures, previous, isResumed })
     const { src } = standIn.actor as { src?: unknown }
-    const actor = new Outside(
-      standIn,
-      () => this.#committed.tree,
-      (sent) => {
-        // An aborted attempt may still send events. They must not pass for those of a later
-        // attempt.
-        if (run.actor !== actor) return this.noteDropped(sent)
-        if (sent.isResult) {
-          span?.end('error' in sent.event ? errorTypeOf(sent.event.error) : undefined)
-          // The work is done, so the slot is free at once, and not only after the result's commit.
-          this.#release(run)
-        }
-        this.#host.hear({ ...sent, run: key, trace: span?.context, src })
-      },
-    )
+    let hasEnded = false
+    const send = (sent: Sent) => {
+      // An aborted attempt may still send events. They must not pass for those of a later attempt.
+      if (run.actor !== actor || hasEnded) return this.noteDropped(sent)
+      if (sent.isResult) {
+        hasEnded = true
+        span?.end('error' in sent.event ? errorTypeOf(sent.event.error) : undefined)
+        // The work is done, so the slot is free at once, and not only after the result's commit.
+        this.#release(run)
+      }
+      this.#host.hear({ ...sent, run: key, trace: span?.context, src })
+    }
+    const actor = new Outside(standIn, () => this.#committed.tree, send)
+    const timeoutMs = run.limits?.timeoutMs
+    if (timeoutMs !== undefined)
+      cx.after(timerOf(key), timeoutMs, () => {
+        if (hasEnded) return
+        send(resultFor(standIn, { error: timeoutError(nameOf(standIn), timeoutMs) }))
+        this.#host.guard(key, () => actor.stop())
+      })
     run.actor = actor
     run.span = span
     const start = () => {
@@ -313,10 +358,48 @@ export class Invocations {
     this.#host.guard(key, () => withoutAsyncContext(traced))
   }
 
+  /** Takes up the attempt of a job at the step that the committed record shows. */
+  #startJob(key: string, run: Run, standIn: StandIn): void {
+    const job = jobOf(this.#record, key)
+    // The machine has left the state again before the commit, so the job never runs.
+    if (job === undefined) return
+    const { cx, jobs, changeJob, entity } = this.#host
+    const { src } = standIn.actor as { src?: unknown }
+    const attempt = new JobAttempt(job, standIn, run.limits?.timeoutMs, {
+      cx,
+      jobs,
+      changeJob,
+      address: addressOf(entity),
+      guard: (code) => this.#host.guard(key, code),
+      startSpan: () => {
+        const [record, { failures }] = [this.#record, run]
+        const isResumed = run.isLoaded
+        return this.#host.startSpan({
+          record,
+          run: key,
+          standIn,
+          failures,
+          previous: undefined,
+          isResumed,
+        })
+      },
+      end: (ending, id) => {
+        const trace = traceOfRun(this.#record, key)
+        const sent = resultFor(standIn, ending)
+        this.#release(run)
+        this.#host.hear({ ...sent, run: key, trace, src, job: defined({ key: job.key, id }) })
+      },
+    })
+    run.actor = attempt
+    run.mailbox.length = 0
+    attempt.follow(job)
+  }
+
   /** Stops the running attempt, if any, and frees its slot. The run stays, and may start again. */
-  #abort(run: Run): void {
+  #abort(key: string, run: Run): void {
     const { actor } = run
     run.actor = undefined
+    if (run.limits?.timeoutMs !== undefined) this.#host.cx.cancel(timerOf(key))
     actor?.stop()
     run.span?.end(undefined, { 'meseta.invocation.is_aborted': true })
     this.#release(run)
@@ -331,7 +414,7 @@ export class Invocations {
   /** Aborts a run, and forgets it. */
   #end(key: string): void {
     const run = this.#runs.get(key)
-    if (run !== undefined) this.#abort(run)
+    if (run !== undefined) this.#abort(key, run)
     this.#runs.delete(key)
   }
 
@@ -339,4 +422,9 @@ export class Invocations {
     const { cx, entity } = this.#host
     cx.log(level, `${entity}: ${message}`, { entity })
   }
+}
+
+/** The id of the timer that ends an attempt at its `timeoutMs`. */
+function timerOf(key: string): string {
+  return `attempt ${key}`
 }

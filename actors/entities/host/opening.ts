@@ -13,7 +13,7 @@ import type { Change } from '../store/change.ts'
 import { decodeData, encodeData } from '../store/data.ts'
 import { nameOf, plannedOf } from '../store/record.ts'
 import type { Loaded } from '../store/storage.ts'
-import { wantedRuns } from './attempts.ts'
+import { forgetFailures, wantedRuns } from './attempts.ts'
 import { type Crashes, reasonOfCrash } from './crashes.ts'
 import { Deliveries } from './deliveries.ts'
 import { Instance } from './instance.ts'
@@ -94,8 +94,7 @@ function fit(instance: Instance, stored: Uint8Array): void {
   const { snapshot, timers, running } = turn
   // A run is the id of an invocation, such as a promise that the machine has started.
   const wanted = wantedRuns(record)
-  // A higher version may contain the fix, so the earlier failures of invocations are forgotten.
-  if (record.version < version) delete record.failing
+  if (record.version < version) forgetFailures(record)
   // An invocation that the new code has added makes the activation write the record.
   instance.hasNewRuns = wantedRuns({ ...record, running: [...running] }).some(
     (run) => !wanted.includes(run),

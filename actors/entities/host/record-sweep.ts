@@ -7,6 +7,7 @@
  * So an entity that is unreadable or failing shows in `meseta status`. The sweep also does for idle
  * entities what their next turn would do:
  * - It ends the pauses of failed promises after a restart (`#pausesToEnd`).
+ * - It checks that the scheduler still has the runs of their jobs.
  * - It applies a changed index of states, and a changed `keysMs`, the time for which an entity
  *   remembers the key of a request.
  * - It *retimes* a record: it applies a new or shorter `after` of the machine (retiming.ts).
@@ -196,6 +197,7 @@ export class RecordSweep {
     const { instance, deliveries } = openEntity(address, loaded, host, () => {})
     const { type, record, problem, receipts } = instance
     const isBusy = active?.isBusy
+    if (!problem) for (const job of record.jobs ?? []) host.jobs.verify(address, job)
     const pausing = problem ? [] : this.#pausesToEnd(stored)
     if (pausing.length > 0) {
       this.#resumedCount++
@@ -216,7 +218,7 @@ export class RecordSweep {
     // again only when the entity is used, so until then the stored failures are still reported.
     if (stored.failing) keepFailing(Object.assign(record, { failing: stored.failing }))
     host.metrics.note(instance.name, record)
-    host.troubles.note(instance.name, troublesOf(instance, deliveries))
+    host.troubles.note(instance.name, troublesOf(instance, deliveries, host.jobs))
     // The live entity has another version of the record than the one just read, and may be behind.
     if (active?.version !== loaded.version) active?.wake()
   }

@@ -54,6 +54,8 @@ export interface Cause {
   readonly encodedMessage?: Uint8Array
   /** What a promise has rejected with. */
   readonly error?: unknown
+  /** The id of the run of a job. */
+  readonly job?: string | undefined
 }
 
 /** One failed attempt at a timer, a message or a promise. */
@@ -136,6 +138,24 @@ export function recordFailure(
 }
 
 /**
+ * Adds the submission of a job to the history. It is not a turn, but it shows the run while the
+ * entity waits, and after the entity has stopped the run.
+ * @param name of the job's logic or `invoke`
+ */
+export function recordSubmission(
+  instance: RecordedInstance,
+  name: string,
+  job: string,
+  change: Change,
+): void {
+  if (instance.type.historyMax === 0 || instance.record.snapshot === undefined) return
+  const cause: Cause = { kind: 'promise', event: `submitted: ${name}` }
+  add(instance, change, appended, () =>
+    entryOf(instance, cause, stateOf(instance), { job_run: job }),
+  )
+}
+
+/**
  * Joins an entry to the history, and makes the commit a write. A history must never fail a turn. So
  * if the entry cannot be added, as with a damaged history, the history starts afresh.
  */
@@ -182,8 +202,9 @@ function eventNameOf({ type: { machine } }: RecordedInstance, { kind, event }: C
  * added only if `historyBodies` is true or names the event.
  */
 function detailsOf({ type }: RecordedInstance, cause: Cause): Details {
-  const { event, from, key, error, encodedMessage } = cause
+  const { event, from, key, error, encodedMessage, job } = cause
   const details: Details = {}
+  if (job !== undefined) details.job_run = job
   if (from) details.from = from
   if (key !== undefined) details.key = key
   if (error !== undefined) details.error = reasonOf(error).slice(0, TEXT_LENGTH_MAX)

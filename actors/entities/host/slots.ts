@@ -72,7 +72,7 @@ export class Slots {
   constructor(host: SlotsHost, types: Iterable<Hosted>) {
     this.#host = host
     for (const { label, logic } of types)
-      for (const [pool, limits] of logic.pools?.limits ?? [])
+      for (const [pool, limits] of logic.pools ?? [])
         this.#pools.set(`${label}/${pool}`, {
           runningMax: limits.runningMax ?? Number.POSITIVE_INFINITY,
           perSecond: limits.attemptsPerSecondMax ?? Number.POSITIVE_INFINITY,

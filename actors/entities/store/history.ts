@@ -51,6 +51,8 @@ export interface Details {
    * this.
    */
   work?: number
+  /** The id of the run of a job that was submitted, or has ended. */
+  job_run?: string
   body?: Uint8Array
   /** The size of a body that was too large to keep. */
   body_bytes?: number

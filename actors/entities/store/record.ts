@@ -136,8 +136,33 @@ const FailingRun = Type.Object({
   is_given_up: Type.Boolean(),
   /** The invocation has succeeded, and the turn that took its result has thrown. */
   has_succeeded: Type.Optional(Type.Boolean()),
+  /**
+   * For a job: how many of its attempts have failed, and the id of the last run. `failures` also
+   * counts the turns that could not take a result, and those do not use up an attempt.
+   */
+  failed_jobs: Type.Optional(Type.Integer()),
+  job_run: Type.Optional(Type.String()),
 })
 export type FailingRun = Static<typeof FailingRun>
+
+/** One attempt of an invocation of `fromJob`. jobs.ts describes its steps. */
+const StoredJob = Type.Object({
+  run: Type.String(),
+  /** By which the scheduler knows the attempt. */
+  key: Type.String(),
+  /** When the key was made. */
+  added_ms: Type.Number(),
+  /** The id of the scheduler's run, and when the attempt began. Both are set by the submission. */
+  id: Type.Optional(Type.String()),
+  started_ms: Type.Optional(Type.Number()),
+  /**
+   * How often the run was reported as ended since it was last seen under way. An operator may retry
+   * a run before its result is taken, so a flag could not tell a second end from the first.
+   */
+  ends: Type.Optional(Type.Integer()),
+  is_over: Type.Optional(Type.Boolean()),
+})
+export type StoredJob = Static<typeof StoredJob>
 
 /** The place of an invocation in the queue of a limit such as `runningMax` (queue.ts). */
 const Queued = Type.Object({ run: Type.String(), pool: Type.String(), place: Type.Number() })
@@ -161,6 +186,8 @@ const EntityRecord = Type.Object({
   /** The invocations in `running` that have failed. */
   failing: Type.Optional(Type.Array(FailingRun)),
   queued: Type.Optional(Type.Array(Queued)),
+  /** The attempts of jobs whose keys are not released yet. */
+  jobs: Type.Optional(Type.Array(StoredJob)),
   /**
    * The ids of invocations, each with the trace context of the turn that started it (traces.ts).
    */

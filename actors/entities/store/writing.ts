@@ -4,6 +4,7 @@
  * from the record:
  * - the `@due` variable, whose name tells the nodes when to wake the entity;
  * - the *tickets* of the invocations that wait for a limit such as `runningMax` (queue.ts);
+ * - the keys of its jobs (jobs.ts);
  * - the index by which entities are listed by state (state-index.ts).
  *
  * An *invocation* is a promise or callback that the entity's machine has started. *Receipts* are
@@ -12,6 +13,7 @@
 import { failureOf, wantedRuns } from '../host/attempts.ts'
 import type { Instance } from '../host/instance.ts'
 import { Change, EXCESS } from './change.ts'
+import { dueMsOf, jobOf, matchJobs } from './jobs.ts'
 import { placesOf, storeQueued, type Wanted } from './queue.ts'
 import { storeEmitted } from './recent-views.ts'
 import { dueName, ENTITY_PREFIX, type EntityRecord, encodeStored, FORMAT } from './record.ts'
@@ -33,9 +35,10 @@ export function writeRecord(
   if (original !== undefined) return void writeReceipts(instance, original, variable, change)
   const runs = wantedRuns(record).map((run) => ({
     run,
-    pool: instance.poolOf(run),
+    pool: instance.kindOf(run)?.pool,
     againMs: failureOf(record, run)?.again_ms,
   }))
+  if (runs.length > 0 || record.jobs) change.isWrite = updateJobs(instance, runs) || change.isWrite
   const former = record.queued ?? []
   const limited = runs.filter((each): each is Wanted => each.pool !== undefined)
   const queued = limited.length === 0 ? [] : placesOf(limited, former, nowMs, nextPlace)
@@ -51,12 +54,14 @@ export function writeRecord(
   // The entity is due at the earliest of these times: its removal after `keepFinishedMs`, its
   // invocations, its timers, and the expiry of its receipts. A running invocation counts as time 0,
   // which is always overdue, so that another node starts it again if this node fails. A failed
-  // invocation is due when its pause ends. An invocation with a ticket is woken by the ticket.
+  // invocation is due when its pause ends. An invocation with a ticket is woken by the ticket. A job
+  // that is under way is due only at its time-out, because the scheduler reports its end.
   //
   // Example: a timer at 12:05 and a pause until 12:01 make the entity due at 12:01.
   const times = [
     expiryMsOf(instance),
-    ...runs.flatMap(({ pool, againMs }) => (pool ? [] : (againMs ?? 0))),
+    ...runs.flatMap(({ run, pool, againMs }) => (pool ? [] : runDueMs(instance, run, againMs))),
+    ...(record.jobs?.some((job) => job.is_over) ? [0] : []),
     ...record.timers.flatMap(({ at_ms }) => at_ms ?? []),
   ]
   const dueMs = Math.ceil(Math.min(receipts.dueMs ?? Number.POSITIVE_INFINITY, ...times))
@@ -75,6 +80,19 @@ export function writeRecord(
   const isEmpty = !record.snapshot && next === undefined && record.deferred.length === 0
   if (isEmpty) change.expunge(variable)
   else change.store(variable, encodeStored(record))
+}
+
+/** Returns whether the record has changed. */
+function updateJobs(instance: Instance, runs: ReadonlyArray<{ readonly run: string }>): boolean {
+  const wanted = runs.flatMap(({ run }) => (instance.kindOf(run)?.isJob ? run : []))
+  const begin = () => ({ key: instance.env.cx.newId(), added_ms: instance.nowMs })
+  return matchJobs(instance.record, wanted, begin)
+}
+
+function runDueMs(instance: Instance, run: string, againMs = 0): number {
+  const kind = instance.kindOf(run)
+  if (!kind?.isJob) return againMs
+  return Math.max(againMs, dueMsOf(jobOf(instance.record, run)!, kind.timeoutMs))
 }
 
 /**

@@ -7,7 +7,7 @@
  * invocation becomes a later turn.
  */
 import type { AnyActorLogic } from 'xstate'
-import type { Child, Event } from './internals.ts'
+import { type Child, type Event, isInline } from './internals.ts'
 
 /** A stand-in, with all that is needed to start the real actor. */
 export interface StandIn {
@@ -15,6 +15,11 @@ export interface StandIn {
   /** The logic of the real actor, as its author wrote it. */
   readonly logic: AnyActorLogic
   readonly input: unknown
+}
+
+/** Its name in `setup({ actors })`, or the id of its `invoke` if its logic is inline. */
+export function nameOf({ actor: { id, src } }: StandIn): string {
+  return typeof src === 'string' && !isInline(src) ? src : id
 }
 
 /** What a turn does to an invocation. The command is carried out once the turn is stored. */
@@ -45,4 +50,22 @@ export interface Sent {
   readonly fields?: object
   /** Whether the invocation has ended, with an output or an error. */
   readonly isResult?: boolean
+  /** The host has made this result, for a job or a time-out, so an error's stack says nothing. */
+  readonly isFromHost?: boolean
+}
+
+/** How an attempt has ended, if the host has decided that, and not a real actor. */
+export type Ending = { readonly output: unknown } | { readonly error: unknown }
+
+/** What a promise with this ending would send to its stand-in. */
+export function resultFor({ actor }: StandIn, ending: Ending): Sent {
+  const status = 'error' in ending ? 'error' : 'done'
+  const event = { type: `xstate.${status}.actor.${actor.id}`, ...ending }
+  return {
+    to: actor.sessionId,
+    event,
+    fields: { status, ...ending },
+    isResult: true,
+    isFromHost: true,
+  }
 }

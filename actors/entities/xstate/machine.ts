@@ -15,11 +15,12 @@ import { CREATE } from '../../../protocol/entities.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { type Admission, admissionOf } from '../../../src/runtime/actor/accepted.ts'
 import type { EntityContext, InvokeLimits } from '../define/definition.ts'
+import { describerOf } from '../define/from-job.ts'
 import type { MessageEvent } from '../define/messages.ts'
 import {
   type InvocationEvent,
+  type InvocationKind,
   type Logic,
-  type Pools,
   requireNoPromise,
   type Turn,
 } from '../define/turn.ts'
@@ -66,7 +67,8 @@ export interface Dialect {
 
 /** One for each type of entity. It holds the definition, and nothing of any single entity. */
 export class MachineLogic implements Logic {
-  readonly pools: Pools | undefined
+  readonly pools: ReadonlyMap<string, InvokeLimits>
+  readonly hasJobs: boolean
   readonly #definition: Definition
   readonly #handlers: ReadonlyMap<string, Handler>
   readonly #dialect: Dialect
@@ -89,22 +91,27 @@ export class MachineLogic implements Logic {
     this.#view = view
     // Invocations with a `runningMax` or an `attemptsPerSecondMax` wait in a *pool*, one for each
     // key of `invokes`. `attemptsMax` alone needs no pool, because it concerns only one invocation.
-    const limits = new Map(
+    this.pools = new Map(
       [...this.#definition.limits].flatMap(([name, each]) =>
         needsTicket(each) ? [[poolOf(name), each]] : [],
       ),
     )
-    this.pools = limits.size > 0 ? { limits, of: (turn) => this.#poolsIn(turn) } : undefined
+    this.hasJobs = machinesIn(machineOf(machine)!).some((each) =>
+      [...outlineOf(each).actors.values()].some(describerOf),
+    )
   }
 
-  /** The pool of each running invocation, by the invocation's id. Undefined if it has no pool. */
-  #poolsIn(turn: Turn): Map<string, string | undefined> {
-    const pools = new Map<string, string | undefined>()
+  kinds(turn: Turn): Map<string, InvocationKind> {
+    const kinds = new Map<string, InvocationKind>()
     for (const [run, standIn] of this.restore(turn).standIns()) {
       const [name, limits] = limitsOf(this.#definition, standIn) ?? []
-      pools.set(run, needsTicket(limits) ? poolOf(name!) : undefined)
+      kinds.set(run, {
+        pool: needsTicket(limits) ? poolOf(name!) : undefined,
+        isJob: describerOf(standIn.logic) !== undefined,
+        timeoutMs: limits?.timeoutMs,
+      })
     }
-    return pools
+    return kinds
   }
 
   /**
@@ -198,11 +205,14 @@ export class MachineLogic implements Logic {
     saveTree(tree)
   }
 
-  /** The turn of something that an invocation has sent, such as the result of a promise. */
-  hear(turn: Turn, heard: InvocationEvent, hasAttemptsLeft: boolean): void {
+  /**
+   * The turn of something that an invocation has sent, such as the result of a promise.
+   * @param mayRetry the event is a failure that gets another attempt, unless a guard selects it
+   * @throws that very error, if the machine does not take it
+   */
+  hear(turn: Turn, heard: InvocationEvent, mayRetry: boolean): void {
     const tree = this.restore(turn)
-    const { event } = heard
-    const mayRetry = hasAttemptsLeft && heard.isResult && 'error' in event
+    const event = heard.event as AnyEventObject
     if (mayRetry && !hasGuardFor(tree.members.get(heard.to)?.parent.getSnapshot(), event))
       throw event.error
     tree.find(heard.to)?.send(imported(tree, heard))
@@ -259,14 +269,19 @@ export function machineProblem(logic: unknown, invokes: Invokes = {}): string | 
   for (const [name, limits] of Object.entries(invokes)) {
     if (!machinesIn(machine).some((each) => hasInvocation(each, name)))
       return `invokes.${name} must name a promise, callback or observable, by its src or the id of its invoke`
-    const isLimit = ([key, value]: [string, number]) =>
-      key === 'attemptsPerSecondMax'
-        ? Number.isFinite(value) && value > 0
-        : ['attemptsMax', 'runningMax'].includes(key) && Number.isSafeInteger(value) && value >= 1
     if (typeof limits !== 'object' || !Object.entries(defined(limits)).every(isLimit))
-      return `invokes.${name} takes attemptsMax and runningMax, each 1, 2, 3, ..., and attemptsPerSecondMax, a number above 0`
+      return `invokes.${name} takes attemptsMax and runningMax, each 1, 2, 3, ..., attemptsPerSecondMax and timeoutMs, each a number above 0, and retryIf, a function`
   }
   return undefined
+}
+
+function isLimit([key, value]: [string, unknown]): boolean {
+  if (key === 'retryIf') return typeof value === 'function'
+  if (typeof value !== 'number') return false
+  if (key === 'attemptsPerSecondMax') return Number.isFinite(value) && value > 0
+  // The name of a deadline has 16 digits.
+  if (key === 'timeoutMs') return value > 0 && value < 1e15
+  return ['attemptsMax', 'runningMax'].includes(key) && Number.isSafeInteger(value) && value >= 1
 }
 
 /** Whether a transition with a guard takes the event. Its author has singled out that error. */

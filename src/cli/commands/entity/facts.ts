@@ -65,10 +65,10 @@ function invocationsOf({ promises, failing_invocations = [] }: Inspection): stri
 }
 
 function linesOf(promise: AwaitedPromise): string[] {
-  const { name, status, failures, error, next_ms } = promise
+  const { name, status, failures, error, next_ms, job_run, obstacle } = promise
   const end = promise.has_succeeded ? 'succeeded, but the turn with its result threw' : 'failed'
   const statuses = {
-    running: `runs attempt ${failures + 1}`,
+    running: promise.is_job && !job_run ? 'submits its job' : `runs attempt ${failures + 1}`,
     queued: `waits for its limit, before attempt ${failures + 1}`,
     pausing: `starts attempt ${failures + 1} at ${timeOf(next_ms ?? 0)}`,
     'given-up': 'was given up, and waits for "meseta entity retry"',
@@ -77,6 +77,8 @@ function linesOf(promise: AwaitedPromise): string[] {
   const isLong = input?.length > INPUT_LENGTH_MAX
   return [
     `${name} ${statuses[status]}`,
+    ...(job_run ? [`  run ${job_run} (meseta job logs ${job_run})`] : []),
+    ...(obstacle ? [`  waits: ${obstacle}`] : []),
     ...(input
       ? [`  input ${isLong ? `${input.slice(0, INPUT_LENGTH_MAX)} ... (-o json has all)` : input}`]
       : []),

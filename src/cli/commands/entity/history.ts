@@ -137,7 +137,7 @@ function sentOf({ sent, sent_count = sent.length }: HistoryEntry): string {
 }
 
 function detailsOf(entry: HistoryEntry): string {
-  const { outcome, error, failures = 1, body, body_bytes, follows_gap } = entry
+  const { outcome, error, failures = 1, body, body_bytes, follows_gap, job_run } = entry
   const outcomes = {
     deferred: 'deferred',
     discarded: 'discarded by an operator',
@@ -145,6 +145,8 @@ function detailsOf(entry: HistoryEntry): string {
     'given-up': `given up at attempt ${failures}`,
   }
   const parts = [
+    // The error of a run begins with its id.
+    job_run !== undefined && !error?.includes(job_run) && `run ${job_run}`,
     [outcome && outcomes[outcome], error].filter(Boolean).join(': '),
     body !== undefined && JSON.stringify(toJson(jsonOf(body))),
     body_bytes !== undefined && `a body of ${body_bytes} bytes`,
