@@ -28,6 +28,7 @@ const simulators: Readonly<Record<string, string>> = {
   'entities:revert': 'entities/simulator.ts',
   'entities:update': 'entities/simulator.ts',
   'entities:split': 'entities/simulator.ts',
+  'entities:jobs': 'entities/simulator.ts',
   'entities:money': 'entities/simulator.ts',
   'entities:overflow': 'entities/simulator.ts',
   'entities:overload': 'entities/simulator.ts',

@@ -7,7 +7,7 @@ import { runEntities } from './run.ts'
 const test = suite('entities in simulation')
 const slow = { timeoutMs: 400_000 }
 
-for (const seed of ['revert', 'full', 'split', 'large', 'overflow', 'unhealthy'].map(
+for (const seed of ['revert', 'full', 'split', 'large', 'overflow', 'unhealthy', 'jobs'].map(
   (kind) => `${kind}:${testSeed}`,
 )) {
   test(`the entities of seed ${seed} break no rule`, slow, async () => {

@@ -8,6 +8,7 @@ export type Rule =
   | 'messages'
   | 'conservation'
   | 'promises'
+  | 'jobs'
   | 'history'
   | 'answers'
   | 'progress'

@@ -3,6 +3,7 @@ import { CLOCK_DRIFT } from '../../../protocol/log.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { pick, spread } from '../chance.ts'
 import { drawIoMs } from '../io-time.ts'
+import { SCHEDULER } from './cluster-jobs.ts'
 import type { Overload } from './overload.ts'
 
 /** These take a process, so a host has only one of them at a time. */
@@ -49,14 +50,17 @@ const kinds = Object.entries({
  * `revert`, where a first update is taken back, and `full`, where version 1 has room for few variables. Two kinds
  * also move money (money.ts): `money`, and `overflow`, whose state cannot keep all that is given up. In
  * `unhealthy`, a first update never passes its health check, and a second one does. `overload` begins with overload.ts.
+ * `jobs` adds a scheduler, workflows that use it (cluster-jobs.ts), and an update.
  */
 export function drawPlan(seed: string) {
   const draw = stream(seed, 'plan')
-  const kind = kinds.find((each) => seed.startsWith(`${each}:`)) ?? pick(draw, kinds)
+  // Only a prefix chooses `jobs`, so that the seeds without one keep their worlds.
+  const kind = [...kinds, 'jobs'].find((each) => seed.startsWith(`${each}:`)) ?? pick(draw, kinds)
   const replicas = ['n1', 'n2', 'n3']
   const nodes = [...replicas, 'n4', 'n5'].slice(0, 3 + draw.int(3))
   const clients = ['c1', 'c2']
-  const all = [...nodes, ...clients]
+  const schedulers = kind === 'jobs' ? [SCHEDULER] : []
+  const all = [...nodes, ...clients, ...schedulers]
   const latencyMs = pick(draw, [1, 5, 25])
   const forMs = 40_000
   const types = [...ofProcesses, ...ofNetwork, 'stall', 'broker'] as const
@@ -78,7 +82,7 @@ export function drawPlan(seed: string) {
   const faults = Array.from({ length: 3 + draw.int(10) }, () => drawFault(pick(draw, chosen)))
   const reverted =
     kind === 'revert' ? nodes.slice(0, 1 + draw.int(2)) : kind === 'unhealthy' ? [unlucky] : []
-  const updated = ['update', 'revert', 'full', 'unhealthy'].includes(kind)
+  const updated = ['update', 'revert', 'full', 'unhealthy', 'jobs'].includes(kind)
     ? [...reverted, ...reverted, ...nodes]
     : []
   const firstMs = kind === 'full' ? 20_000 : 4_000
@@ -86,6 +90,7 @@ export function drawPlan(seed: string) {
     const atMs = firstMs + Math.round((index * (forMs - firstMs)) / updated.length)
     faults.push({ ...drawFault('update', node), atMs, forMs: 500 })
   }
+  for (const host of [...schedulers, ...schedulers]) faults.push(drawFault('kill', host))
   if (kind === 'large') faults.push({ ...drawFault('kill', unlucky), atMs: 0, forMs })
   if (kind === 'long')
     faults.push({ ...drawFault('freeze', pick(draw, nodes)), forMs: LONG_MS, afterTurnMs: 0 })
@@ -100,6 +105,7 @@ export function drawPlan(seed: string) {
     replicas,
     nodes,
     clients,
+    schedulers,
     /** The hosts that send requests. */
     callers: [...clients, ...nodes.filter(() => draw.int(3) === 0)],
     clocks: new Map(all.map((name) => [name, clockOf()])),
@@ -131,6 +137,7 @@ export function drawPlan(seed: string) {
     overload: kind === 'overload' ? drawOverload(seed, nodes) : undefined,
   }
   if (kind === 'overload') return { ...plan, latencyMs: 1, commitMs: 3, forMs: 10_000, faults: [] }
+  if (kind === 'jobs') return { ...plan, paceMs: 500 }
   if (kind === 'overflow') return { ...plan, variablesMax: 300, paceMs: 200 }
   if (kind !== 'split') return plan
   // The node with the singleton is cut off from the other nodes, but not from all callers. Then nodes die in turns.

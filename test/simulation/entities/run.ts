@@ -43,6 +43,8 @@ export interface Result {
   readonly findings: readonly Finding[]
   readonly requests: number
   readonly answered: number
+  /** Of jobs. */
+  readonly runs: number
   readonly faults: number
   readonly isCompacted: boolean
   /** Of a catalog with its log. */
@@ -104,6 +106,7 @@ export async function runEntities(
     findings,
     requests: requests.all.length,
     answered: requests.all.filter(isServed).length,
+    runs: world.jobs.books.runs.length,
     faults: world.struck,
     isCompacted,
     comparisons: world.catalogs.compared,
@@ -129,6 +132,7 @@ async function disturb(world: World, requests: Requests, findings: Finding[]): P
   }
   if (plan.kind === 'large') void Promise.all(['ballast-1', 'ballast-2'].map(fill))
   if (plan.hasMoney) void requests.moveMoney(plan.forMs)
+  if (world.workflows) void world.jobs.drive(world.workflows, plan.forMs)
   await requests.run(plan.forMs)
   while (world.faults > 0) await world.sleep(100)
   world.hasSlowPorts = false
@@ -219,6 +223,7 @@ async function inspect(world: World, requests: Requests, findings: Finding[]): P
   const readMs = Math.floor(clock.now()) + plan.offsetMs
   await requireNone('@mail/')
   await requireNone('@due/', dueName(readMs - 5_000))
+  if (world.workflows) findings.unshift(...(await world.jobs.check(world.workflows)))
   if (plan.hasMoney) findings.unshift(...(await countMoney(world)))
   for (const { to, kind, reason } of (await operatorOf(world).list()).items)
     if (to.entity !== 'purse' || kind !== 'given-up')

@@ -16,6 +16,7 @@ serve(async ({ seed }, { print, until, instant }) => {
   const situations = new Map([
     ['a request is sent', result.requests],
     ['a request is answered', result.answered],
+    ['an entity submits a job', result.runs],
     ['the log is compacted', Number(result.isCompacted)],
     ['a catalog is compared with its log', result.comparisons],
   ])

@@ -18,6 +18,7 @@ import { Catalogs } from '../catalog-rules.ts'
 import { SimulatedHost } from '../host.ts'
 import { healthyIoMs } from '../io-time.ts'
 import { BusyClock } from './busy-clock.ts'
+import { ClusterJobs, SCHEDULER, type Workflows, workflowType } from './cluster-jobs.ts'
 import type { Fault, Plan } from './plan.ts'
 import { type Outside, running, type Types, typesOf, WITNESS, witness } from './programs.ts'
 
@@ -44,6 +45,9 @@ export class World {
   readonly hosts = new Map<string, SimulatedHost>()
   readonly callers = new Map<string, Caller>()
   readonly catalogs = new Catalogs(SERVER_ID, STATE_PATH)
+  readonly jobs: ClusterJobs
+  /** The handles of the witness, in a world with a scheduler. */
+  workflows: Workflows | undefined
   /** Calls of ports are as slow as the plan says. */
   hasSlowPorts = false
   /** The actor that ledgers tell, on a host without faults. */
@@ -80,6 +84,7 @@ export class World {
     const { clock } = this
     const draw = stream(plan.seed, 'latency')
     this.plan = plan
+    this.jobs = new ClusterJobs(clock, plan.seed)
     this.note = (host, what) => trace(`${(clock.monotonic() / 1000).toFixed(3)} ${host} ${what}`)
     this.broker = memoryBroker({
       clock,
@@ -90,7 +95,8 @@ export class World {
         return heldMs + plan.latencyMs * (0.5 + draw.next())
       },
     })
-    for (const name of [...plan.nodes, ...plan.clients, WITNESS]) this.#add(name).start()
+    for (const name of [...plan.nodes, ...plan.clients, ...plan.schedulers, WITNESS])
+      this.#add(name).start()
   }
 
   /** Begins a fault of the plan at its time, counted from now. */
@@ -247,6 +253,7 @@ export class World {
   #program(host: SimulatedHost): ChildSpec[] {
     const { name, clock } = host
     const { replicas, nodes, callers, idleMs, activeBytes, variablesMax } = this.plan
+    if (name === SCHEDULER) return [running('books', (cx) => this.jobs.books.serve(cx))]
     const version = this.#versions.get(name) ?? 1
     const limits = { idleMs, activeBytes, ...(version === 1 && variablesMax && { variablesMax }) }
     // The large worlds are there for compaction by size.
@@ -274,7 +281,9 @@ export class World {
         attemptsPerSecondMax: this.plan.attemptsPerSecondMax[version - 1],
       }),
     )
+    const workflows = this.plan.schedulers.map(() => workflowType(version, outside.turn))
     const caller = running('caller', (cx) => {
+      if (name === WITNESS) this.workflows = workflows[0] && (entitiesOf(cx, workflows[0]) as never)
       const handles = Object.entries(types).map(([label, type]) => [
         label,
         entitiesOf(cx, type as Types['job']),
@@ -287,7 +296,12 @@ export class World {
     if (name === WITNESS)
       return [witness(this.told), caller, running('asker', (cx) => (this.witness = cx))]
     const hosted = [
-      entities(Object.values(types), { replicas, path: STATE_PATH, ...limits, ...purging }),
+      entities([...Object.values(types), ...workflows], {
+        replicas,
+        path: STATE_PATH,
+        ...limits,
+        ...purging,
+      }),
       singleton(running('one', (cx) => this.#act(`${name} ${cx.newId()}`, cx))),
     ]
     return [...(nodes.includes(name) ? hosted : []), ...(callers.includes(name) ? [caller] : [])]
