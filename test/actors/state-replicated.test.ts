@@ -143,6 +143,13 @@ test('a node that returns from a partition serves again only when it has read wh
     (await client.ask(pid('state-log', 's-1'), Positions, {})).value.promised
   const before = await epoch()
   scans.after(0)
+  // Its replica would otherwise answer the reads with the entries of the others.
+  for (const index of [1, 2])
+    nodes
+      .get(index)
+      ?.intercept(({ type, from }) =>
+        type === 'FETCH' && from.startsWith('state-log@s-0') ? 'drop' : 'deliver',
+      )
   isolation.remove()
   for (let second = 0; second < 20; second++) {
     const startMs = w.clock.now()
