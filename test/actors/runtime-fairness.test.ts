@@ -9,19 +9,24 @@ const test = suite('runtime: fairness')
 /** A node whose clock stands still but for `spend`. */
 async function start(children: readonly ChildSpec[]) {
   let nowMs = 0
+  let readings = 0
+  const monotonic = () => {
+    readings++
+    return nowMs
+  }
   const transport = memoryBroker({ clock: systemClock }).transport('a')
   const node = await startNode({
     name: 'a',
     ports: {
       ...systemPorts({ transport, log: { write() {} } }),
-      clock: { ...systemClock, monotonic: () => nowMs },
+      clock: { ...systemClock, monotonic },
     },
     children,
   })
   const spend = (ms: number) => {
     nowMs += ms
   }
-  return { node, spend }
+  return { node, spend, readings: () => readings }
 }
 
 /** In which order two actors handle a hundred messages each, if one message takes so long. */
@@ -125,6 +130,44 @@ test('endless urgent messages get no more than their share of the time', async (
   const handled = await askedMeanwhile(true, 200)
   const others = handled.slice(0, 100).filter((what) => what === 'first' || what === 'second')
   assert.ok(others.length >= 30, handled.slice(0, 100).join())
+})
+
+/** One actor asks another, one request after the other. */
+async function exchange(requests: number, turnMs: number) {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const handlers = {
+    ECHO(_state, { text }, cx) {
+      started.spend(turnMs)
+      cx.reply({ text })
+    },
+  }
+  const behaviour = table({ label: 'echo', messages: [Echo], init: () => undefined, handlers })
+  const started = await start(
+    ['asker', 'echo'].map((id) => child({ id, behaviour, args: undefined })),
+  )
+  const { node, readings } = started
+  const asker = node.cell('asker')!
+  const ask = (n: number) =>
+    n === requests
+      ? resolve()
+      : asker.ask(pid('echo', 'a'), Echo, { text: '' }, {}, () => ask(n + 1))
+  const before = readings()
+  node.call(asker, () => ask(0))
+  await promise
+  const result = { readings: readings() - before, load: node.cell('echo')!.meter.read(1000) }
+  await node.stop()
+  return result
+}
+
+test('short turns share readings of the clock, and all are counted', async () => {
+  const { readings, load } = await exchange(1000, 0.001)
+  assert.ok(readings < 700, `${readings} readings for 2000 turns`)
+  assert.is(load.rate, 1000)
+})
+
+test('the time of longer turns goes to the actor that has spent it', async () => {
+  const { load } = await exchange(1000, 0.25)
+  assert.is(load.busy, 0.25)
 })
 
 test.run()

@@ -41,34 +41,76 @@ class NextTurn {
   }
 }
 
+/** The longest time for which a short-lived timer goes without one of Node's. */
+const UNARMED_MS = 10
+
 /**
- * A timer that gets one of Node's only if it is still set when the running code has returned. No timer can fire before
- * that, and setting and clearing one of Node's takes a sixth of a local request.
+ * A timer that gets one of Node's only if it is still set a moment later. It counts from the time when it was set.
+ * Setting and clearing one of Node's takes a sixth of a local request.
  */
 class ShortLived {
-  static #waiting: ShortLived[] = []
+  /** Those without a timer of Node's, oldest first. A linked list forgets a cleared one at once. */
+  static #first: ShortLived | undefined
+  static #last: ShortLived | undefined
+  static #isPlanned = false
+  #previous: ShortLived | undefined
+  #next: ShortLived | undefined
   readonly #setMs = performance.now()
   readonly #delayMs: number
+  /** Only while it is in the list. */
   #run: (() => void) | undefined
   #timer: TimerHandle
 
   constructor(run: () => void, delayMs: number) {
     this.#run = run
     this.#delayMs = delayMs
-    if (ShortLived.#waiting.push(this) === 1) queueMicrotask(ShortLived.startAll)
+    const last = ShortLived.#last
+    this.#previous = last
+    if (last === undefined) ShortLived.#first = this
+    else last.#next = this
+    ShortLived.#last = this
+    if (ShortLived.#isPlanned) return
+    ShortLived.#isPlanned = true
+    queueMicrotask(ShortLived.#plan)
   }
 
-  static startAll(): void {
-    if (ShortLived.#waiting.length === 0) return
+  /** If all were cleared before the running code returned, the process need not wake up for them. */
+  static #plan(): void {
+    if (ShortLived.#first === undefined) ShortLived.#isPlanned = false
+    else
+      setTimeout(
+        ShortLived.#arm,
+        Math.max(1, ShortLived.#first.#setMs + UNARMED_MS - performance.now()),
+      )
+  }
+
+  static #arm(): void {
+    ShortLived.#isPlanned = false
+    ShortLived.armAll()
+  }
+
+  static armAll(): void {
+    if (ShortLived.#first === undefined) return
     const nowMs = performance.now()
-    for (const each of ShortLived.#waiting.splice(0))
-      if (each.#run !== undefined)
-        each.#timer = start(each.#run, each.#delayMs - Math.floor(nowMs - each.#setMs))
+    for (let each: ShortLived | undefined = ShortLived.#first; each; each = ShortLived.#first) {
+      each.#timer = start(each.#run!, each.#delayMs - Math.floor(nowMs - each.#setMs))
+      each.#unlist()
+    }
   }
 
   clear(): void {
-    this.#run = undefined
-    if (this.#timer !== undefined) systemClock.clearTimeout(this.#timer)
+    if (this.#run === undefined) systemClock.clearTimeout(this.#timer)
+    else this.#unlist()
+  }
+
+  #unlist(): void {
+    const previous = this.#previous
+    const next = this.#next
+    if (previous === undefined) ShortLived.#first = next
+    else previous.#next = next
+    if (next === undefined) ShortLived.#last = previous
+    else next.#previous = previous
+    this.#run = this.#previous = this.#next = undefined
   }
 }
 
@@ -125,10 +167,10 @@ export const systemClock: Clock = {
   setTimeout(run, delayMs, options) {
     if (Number.isNaN(delayMs)) throw new RangeError('the delay of a timer is not a number')
     // A delay of another type must fail here, not later in a microtask.
-    if (options?.shortLived && Number.isFinite(delayMs) && delayMs > 0)
+    if (options?.shortLived && Number.isFinite(delayMs) && delayMs > UNARMED_MS)
       return new ShortLived(run, delayMs)
     // Timers with the same delay fire in the order in which they were set.
-    ShortLived.startAll()
+    ShortLived.armAll()
     return start(run, delayMs)
   },
   clearTimeout(handle) {

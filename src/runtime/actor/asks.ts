@@ -8,6 +8,7 @@ import type { Pid } from '../pid.ts'
 import type { Clock, TimerHandle } from '../ports.ts'
 import type { ReplyTo } from './context.ts'
 import type { AskError, Envelope, Outcome } from './envelope.ts'
+import { Numbered } from './numbered.ts'
 import { wasValid } from './remote-check.ts'
 
 /**
@@ -26,26 +27,44 @@ const LOCAL_TIMER = { shortLived: true }
 /** Puts an outcome into the actor's mailbox. */
 type Deliver = (ask: number, outcome: Outcome<never>) => void
 
-interface Pending extends PendingAsk {
-  readonly ask: number
+/** A request that this actor has sent. It does not keep the body, which may be large. */
+class Pending implements PendingAsk {
+  readonly number: number
   readonly message: Message
-  readonly then: (outcome: Outcome<never>) => void
-  readonly timer: TimerHandle
+  readonly settle: (outcome: Outcome<never>) => void
   /** All pending requests to the same peer node. */
   readonly group: Set<PendingAsk> | undefined
+  readonly #deliver: Deliver
+  timer: TimerHandle
   /** The outcome is in the mailbox; later ones are ignored. */
-  ended: boolean
+  ended = false
+
+  constructor(
+    number: number,
+    message: Message,
+    settle: (outcome: Outcome<never>) => void,
+    group: Set<PendingAsk> | undefined,
+    deliver: Deliver,
+  ) {
+    this.number = number
+    this.message = message
+    this.settle = settle
+    this.group = group
+    this.#deliver = deliver
+  }
+
+  fail(error: AskError): void {
+    if (this.ended) return
+    this.ended = true
+    this.#deliver(this.number, { ok: false, error })
+  }
 }
 
 export class Asks {
   readonly #clock: Clock
   readonly #deliver: Deliver
-  /**
-   * The latest request of each direction is kept outside its map. Most end before the next one begins, and V8
-   * builds a small map anew after every few deletions.
-   */
-  #lastSent: Pending | undefined
-  readonly #sent = new Map<number, Pending>()
+  readonly #sent = new Numbered<Pending>()
+  /** The latest request is kept outside the map, because most are answered before the next one comes. */
   #lastReceived: ReplyTo | undefined
   /** Oldest first. */
   readonly #received = new Map<string, ReplyTo>()
@@ -56,7 +75,7 @@ export class Asks {
   }
 
   get pending(): number {
-    return this.#sent.size + (this.#lastSent === undefined ? 0 : 1)
+    return this.#sent.size
   }
 
   get unanswered(): number {
@@ -72,29 +91,23 @@ export class Asks {
     then: (outcome: Outcome<never>) => void,
     group: Set<PendingAsk> | undefined,
   ): void {
-    const fail = (error: AskError) => {
-      if (pending.ended) return
-      pending.ended = true
-      this.#deliver(ask, { ok: false, error })
-    }
-    const timer = this.#clock.setTimeout(
+    const pending = new Pending(ask, message, then, group, this.#deliver)
+    pending.timer = this.#clock.setTimeout(
       () =>
-        fail({
+        pending.fail({
           code: 'TIMEOUT',
           message: `no answer to ${message.name} from ${to} in ${timeoutMs} ms`,
         }),
       timeoutMs,
       group === undefined ? LOCAL_TIMER : undefined,
     )
-    const pending: Pending = { ask, message, then, timer, group, ended: false, fail }
-    if (this.#lastSent !== undefined) this.#sent.set(this.#lastSent.ask, this.#lastSent)
-    this.#lastSent = pending
+    this.#sent.add(pending)
     group?.add(pending)
   }
 
   /** Whether an incoming answer is expected. Returns true once for each request. */
   admit(ask: number): boolean {
-    const pending = this.#find(ask)
+    const pending = this.#sent.get(ask)
     if (pending === undefined || pending.ended) return false
     pending.ended = true
     return true
@@ -102,21 +115,16 @@ export class Asks {
 
   /** Ends a request whose outcome is being handled. Returns the turn that handles it. */
   take({ ask, body, remote }: Envelope): (() => void) | undefined {
-    const pending = this.#find(ask)
+    const pending = this.#sent.get(ask)
     if (pending === undefined) return undefined
     this.#forget(pending)
-    const { message, then } = pending
+    const { message, settle } = pending
     const outcome = body as Outcome<never>
-    return () => then(remote ? checked(message, outcome) : outcome)
-  }
-
-  #find(ask: number): Pending | undefined {
-    return this.#lastSent?.ask === ask ? this.#lastSent : this.#sent.get(ask)
+    return () => settle(remote ? checked(message, outcome) : outcome)
   }
 
   #forget(pending: Pending): void {
-    if (pending === this.#lastSent) this.#lastSent = undefined
-    else this.#sent.delete(pending.ask)
+    this.#sent.delete(pending)
     pending.group?.delete(pending)
     this.#clock.clearTimeout(pending.timer)
   }
@@ -142,7 +150,6 @@ export class Asks {
   /** Requests that will never be answered, because the actor is dead. */
   abandon(): ReplyTo[] {
     for (const pending of this.#sent.values()) this.#forget(pending)
-    if (this.#lastSent !== undefined) this.#forget(this.#lastSent)
     const left = [...this.#received.values()]
     if (this.#lastReceived !== undefined) left.push(this.#lastReceived)
     this.#received.clear()

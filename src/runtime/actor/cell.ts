@@ -264,7 +264,8 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   }
 
   #drainRaised(): void {
-    for (let event = this.raised.shift(); event !== undefined; event = this.raised.shift()) {
+    while (this.raised.length > 0) {
+      const event = this.raised.shift()
       if (this.#failure !== undefined) return
       this.#actor!.send(event)
     }

@@ -64,11 +64,11 @@ function copyAt(value: unknown, depth: number): unknown {
     default:
       throw unsendable(value)
   }
-  if (value === null || Object.isFrozen(value)) return value
   if (value instanceof Uint8Array) {
     copied += BUFFER_BYTES + value.length
     return new Uint8Array(value)
   }
+  if (value === null || Object.isFrozen(value)) return value
   copied += OBJECT_BYTES
   if (depth >= DEPTH_MAX) throw tooDeep()
   if (Array.isArray(value)) {

@@ -288,7 +288,8 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
             return then(outcome)
           }
     this.#record(() => {
-      this.asks.expect(ask, timeoutMs, message, to, settle, router.asksTo(to))
+      const group = envelope.wire === undefined ? undefined : router.asksTo(to)
+      this.asks.expect(ask, timeoutMs, message, to, settle, group)
       router.route(envelope)
     })
   }

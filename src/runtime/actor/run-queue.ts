@@ -19,6 +19,11 @@ const QUANTUM_MS = 1
  */
 const LOOK = 4
 const SHORT_MS = 0.1
+/**
+ * Actors that ask and answer get one message in a turn. Once a slice has had this many short turns in a row,
+ * such turns too share a reading.
+ */
+const SHORT_TURNS = 64
 /** A message that takes so long ends the slice. Otherwise its answers would wait for the next long ones. */
 const LONG_MS = 0.5
 /** Maximum number of messages, and milliseconds, in a slice. */
@@ -41,6 +46,8 @@ export class RunQueue {
   readonly #options: RunQueueOptions
   readonly #runnable = new Ring<Cell>(64)
   readonly #urgent = new Ring<Cell>()
+  /** The cells that have served one message each since the last reading of the clock. */
+  readonly #untimed = new Ring<Cell>(LOOK)
   #scheduled = false
   #running = false
 
@@ -91,23 +98,43 @@ export class RunQueue {
     let deadline = now + SLICE_MS
     let budget = SLICE_MESSAGES
     let urgentMs = 0
+    let shortTurns = 0
     while (budget > 0 && now <= deadline) {
       const urgent = this.#urgent.size > 0 && (urgentMs < URGENT_MS || this.#runnable.size === 0)
       const cell = this.#next(urgent)
       if (cell === undefined) return
       const served = this.#turn(cell, urgent, now)
+      budget -= Math.max(served, 1)
+      if (shortTurns >= SHORT_TURNS && served === 1 && !urgent && this.#mayShareReading(budget)) {
+        this.#untimed.push(cell)
+        continue
+      }
       const before = now
       now = clock.monotonic()
-      cell.meter.add(now, served, now - before)
+      this.#meter(cell, served, now, now - before)
+      shortTurns = now - before < SHORT_MS ? shortTurns + 1 : 0
       const wasLong = served > 0 && now - before >= served * LONG_MS
       // Urgent messages begin each slice, and would get more than their share of short ones.
       if (wasLong && !urgent && urgentMs === 0) return
-      budget -= Math.max(served, 1)
       if (!urgent) continue
       urgentMs += now - before
       // Answers are sent at the end of the slice.
       deadline = Math.min(deadline, now + QUANTUM_MS)
     }
+  }
+
+  /** Only if an ordinary turn follows in this slice, which then takes the reading. */
+  #mayShareReading(budget: number): boolean {
+    const follows = budget > 0 && this.#runnable.size > 0 && this.#urgent.size === 0
+    return follows && this.#untimed.size < LOOK - 1
+  }
+
+  /** Divides the time since the last reading among the messages that were served in it. */
+  #meter(cell: Cell, served: number, now: number, tookMs: number): void {
+    const untimed = this.#untimed
+    const eachMs = tookMs / Math.max(1, served + untimed.size)
+    cell.meter.add(now, served, tookMs - eachMs * untimed.size)
+    while (untimed.size > 0) untimed.shift()!.meter.add(now, 1, eachMs)
   }
 
   #next(urgent: boolean): Cell | undefined {

@@ -1,4 +1,5 @@
 /** The monotonic time of a machine that is suspended, or whose wall clock is set. */
+import { createHook } from 'node:async_hooks'
 import { suspendAware, systemClock } from '../../../src/adapters/system/system-clock.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -59,6 +60,27 @@ test('on this machine it advances with time', async () => {
   await new Promise<void>((resolve) => systemClock.setTimeout(resolve, 5))
   const passed = systemClock.monotonic() - start
   assert.ok(passed >= 5 && passed < 60_000, `${passed} ms`)
+})
+
+test("short-lived timers that are cleared at once get none of Node's", async () => {
+  let armed = 0
+  const hook = createHook({ init: (_id, type) => void (type === 'Timeout' && armed++) }).enable()
+  for (let count = 0; count < 1000; count++)
+    systemClock.clearTimeout(systemClock.setTimeout(() => {}, 5000, { shortLived: true }))
+  await Promise.resolve()
+  hook.disable()
+  assert.is(armed, 0)
+})
+
+test('a short-lived timer counts the time before it is armed', async () => {
+  const fired: string[] = []
+  const { promise, resolve } = Promise.withResolvers<void>()
+  systemClock.setTimeout(() => fired.push('due'), 100, { shortLived: true })
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 110)
+  // Counted from now, the first would come after this one.
+  setTimeout(() => setImmediate(resolve), 50)
+  await promise
+  assert.equal(fired, ['due'])
 })
 
 test.run()
