@@ -18,7 +18,7 @@ export {
   type ExitReason,
   isOrderly,
 } from './actor/exit.ts'
-export { deepFreeze } from './actor/freeze.ts'
+export { deepFreeze, frozenCopy } from './actor/freeze.ts'
 export { Ring } from './actor/ring.ts'
 export { inSlices } from './actor/slices.ts'
 export {

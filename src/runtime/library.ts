@@ -30,6 +30,7 @@ export {
   type DownNotice,
   type ExitNotice,
   type ExitReason,
+  frozenCopy,
   GroupChanged,
   type Handlers,
   type Host,

@@ -1,5 +1,6 @@
 import { decode, encode } from '../../../protocol/codec.ts'
 import { copy, copyOutcome, sizeOfCopy } from '../../../src/runtime/actor/copy.ts'
+import { frozenCopy } from '../../../src/runtime/index.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -44,6 +45,42 @@ test('a copy shares nothing mutable', () => {
   assert.equal(copied, { list: [{ n: 1 }], bytes: new Uint8Array([1, 2]) })
   const frozen = Object.freeze({ n: 1 })
   assert.is(copy({ frozen }).frozen, frozen)
+})
+
+test('a frozen copy is shared, and neither side can change any part of it', () => {
+  let count = 0
+  const list = [{ n: 1 }]
+  const original = Object.freeze({
+    list,
+    absent: undefined,
+    get count() {
+      return ++count
+    },
+  })
+  const frozen = frozenCopy(original)
+  list[0]!.n = 9
+  assert.is(copy(frozen), frozen)
+  assert.equal(frozen, { list: [{ n: 1 }], count: 1 })
+  assert.throws(() => frozen.list.push({ n: 2 }), /not extensible/)
+  assert.throws(() => frozen.list[0]!.n++, /read only/)
+})
+
+test('the bytes in a frozen copy stay private, and the rest is shared', () => {
+  const frozen = frozenCopy({ files: [{ bytes: new Uint8Array([1]) }], tags: ['a'] })
+  const sent = copy(frozen)
+  sent.files[0]!.bytes[0] = 9
+  assert.is(frozen.files[0]!.bytes[0], 1)
+  assert.is(sent.tags, frozen.tags)
+})
+
+test('what freezing does not protect has no frozen copy', () => {
+  const cycle: unknown[] = []
+  cycle.push(cycle)
+  for (const part of [new Map(), new Date(0), new Float64Array(1), () => 1, cycle])
+    assert.throws(
+      () => frozenCopy(Object.freeze({ part })),
+      (error) => error instanceof TypeError,
+    )
 })
 
 test('values that cannot be sent are refused by name', () => {
