@@ -139,6 +139,8 @@ export const failureFields = {
   failed_part: text,
   /** The id of a volume whose directory the agent did not find. */
   missing_volume: text,
+  /** It was killed for using more memory than it may. */
+  out_of_memory: Type.Optional(Type.Boolean()),
 }
 const failureCause = Type.Object(failureFields)
 /** What is known about the failure of a task, beside the text of its `reason`. */

@@ -96,6 +96,7 @@ export function causeOfFailure(status: TaskStatus): FailureCause {
     unhealthy: isChecked || labelOf(status, statusLabels.unhealthy) ? true : undefined,
     failed_part: splitTaskId(labelOf(status, statusLabels.failedTask)?.value ?? '').part,
     missing_volume: labelOf(status, statusLabels.missingVolume)?.value,
+    out_of_memory: status.reason === 'REASON_CONTAINER_LIMITATION_MEMORY' || undefined,
   })
 }
 

@@ -196,12 +196,12 @@ export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
       }
     } else if (element?.task_id) {
       const { task_id, agent_id, host, state, reason, exit_code } = element
-      const { unhealthy, failed_part, missing_volume } = element
+      const { unhealthy, failed_part, missing_volume, out_of_memory } = element
       yield {
         ...defined({ index, task_id, agent_id, hostname: host, reason, exit_code }),
         ...counts,
         state: element.stopped || (state === 'waiting' && !isActive(run)) ? 'stopped' : state,
-        ...defined({ unhealthy, failed_part, missing_volume }),
+        ...defined({ unhealthy, failed_part, missing_volume, out_of_memory }),
         ...(element.used && usageFrom(element.used, run.document.cpus)),
       }
     }
