@@ -83,7 +83,8 @@ export class RunDescriber {
     const failed = firstFailed(run)
     return {
       id: runIdOf(job.name, job.created_ms, number),
-      ...defined({ submitter: submitterOf(run) }),
+      ...defined({ submitter: submitterOf(run), key: run.keyed?.key, owner: run.keyed?.owner }),
+      ...(run.keyed?.released_ms !== undefined && { released: true }),
       number,
       due: due_ms / 1000,
       cause,
