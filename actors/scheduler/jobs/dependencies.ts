@@ -47,6 +47,15 @@ export function awaitedNumbers({ runs }: Job, parent: string): number[] {
   return ids.map(({ id }) => parseRunId(id)).flatMap((id) => (id?.name === parent ? id.number : []))
 }
 
+/** The names of the jobs that it follows, by its document or by its active runs. */
+export function awaitedJobs({ document, runs }: Job): string[] {
+  const ids = runs.flatMap((run) => (isActive(run) && run.after) || [])
+  return [
+    ...document.after.map(({ job }) => job),
+    ...ids.flatMap(({ id }) => parseRunId(id)?.name ?? []),
+  ]
+}
+
 function verdictOn({ id, on }: Dependency, lookUp: JobLookup): 'open' | 'met' | Obstacle {
   const { name = '', createdMs, number } = parseRunId(id) ?? {}
   const parent = lookUp(name)

@@ -3,6 +3,7 @@
 import { terminalStatus } from '../../../actors/executor/command-state.ts'
 import { split } from '../../../actors/scheduler/core/store-parts.ts'
 import { applyJob } from '../../../actors/scheduler/jobs/changes.ts'
+import { Followers } from '../../../actors/scheduler/jobs/followers.ts'
 import type { Job } from '../../../actors/scheduler/jobs/job.ts'
 import { decide, settle } from '../../../actors/scheduler/jobs/reconciler.ts'
 import { jobFrom } from '../../../actors/scheduler/jobs/records.ts'
@@ -193,7 +194,12 @@ function runAfter(status) {
   const member = { task_id: 't', index: 0, version: 1, state: 'running', running_ms: beginMs }
   Object.assign(run, { state: 'running', members: [member] })
   const failingHosts = { failed() {}, finished() {} }
-  const state = { workloads: new Map(), roles: { main: '*' }, placement: { failingHosts } }
+  const state = {
+    workloads: new Map(),
+    followers: new Followers(),
+    roles: { main: '*' },
+    placement: { failingHosts },
+  }
   new JobWorkload(job, state).ended(member, status, beginMs)
   return [run.state, run.reason]
 }
