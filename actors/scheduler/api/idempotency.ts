@@ -7,7 +7,12 @@
 
 import { teamOfName } from '../../../src/security/acl/team-shares.ts'
 import type { Core } from '../core/state.ts'
-import type { HasIdempotencyRecords, IdempotencyRecord } from '../core/workload.ts'
+import {
+  type HasIdempotencyRecords,
+  type IdempotencyRecord,
+  jobPrefix,
+  servicePrefix,
+} from '../core/workload.ts'
 import { namedPrefix } from '../data/mounts.ts'
 import { type DataState, storagePrefix } from '../data/state.ts'
 import { type SecretsState, secretPrefix } from '../secrets/store.ts'
@@ -63,12 +68,20 @@ export function recordRemoval(state: IdempotencyState, record: string, answer: I
   return (then: () => void) => state.records.put(removalsRecord, { removals: state.removals }, then)
 }
 
-/** The answer to a request that came before, and the record that it changed. */
+/**
+ * The answer to a request that came before, and the record that it changed.
+ * @param name of the service or job that the request names, which spares a search of all
+ */
 export function answerTo(
   state: IdempotencyState,
   id: string,
+  name?: string,
 ): { readonly record: string; readonly answer: object } | undefined {
-  for (const { record, document } of state.workloads.values()) {
+  const workloads =
+    name === undefined
+      ? state.workloads.values()
+      : [servicePrefix, jobPrefix].flatMap((prefix) => state.workloads.get(prefix + name) ?? [])
+  for (const { record, document } of workloads) {
     const answer = answerIn(document, id)
     if (answer !== undefined) return { record, answer }
   }
