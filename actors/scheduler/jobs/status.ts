@@ -16,7 +16,6 @@ import { preemptionText, type TaskRecord } from '../core/task-records.ts'
 import type { HeldWork } from '../core/workload.ts'
 import { explainPlacementFailure, explainWait } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/held-offers.ts'
-import { Shares } from '../placement/queue/shares.ts'
 import type { PlacementState } from '../placement/state.ts'
 import { awaitedParents } from './awaiting.ts'
 import type { JobLookup } from './graph.ts'
@@ -57,7 +56,6 @@ export class RunDescriber {
   readonly #state: PlacementState
   readonly #sees: SeesFramework | undefined
   #room: number
-  #shares: Shares | undefined
   readonly #queueReasons = new Map<Job, Reason[]>()
 
   constructor(state: PlacementState, sees?: SeesFramework, room = TASKS_MAX) {
@@ -119,8 +117,7 @@ export class RunDescriber {
     const wait = this.#state.waits.get(name)
     if (wait === undefined || wait.lack !== undefined)
       return explainPlacementFailure(this.#state, name, this.#sees)
-    this.#shares ??= new Shares(this.#state)
-    return explainWait(this.#state, wait.group, this.#sees, this.#shares)
+    return explainWait(this.#state, wait.group, this.#sees)
   }
 }
 
