@@ -29,6 +29,8 @@ export const Positions = message(
     /** The nodes of `ensemble`. */
     replicas: Type.Array(Type.String()),
     ensemble: Ensemble,
+    /** For how long it has waited for a write to its disk. Only if that is over a second. */
+    stalled_ms: Type.Optional(Type.Integer()),
     /**
      * The replica cannot use its disk, and keeps trying. Meanwhile it is RETURNING and has no vote. Its
      * positions match an empty log, and its members come from its settings.

@@ -15,6 +15,9 @@ import { membersOf, type ReplicaState, timing } from './state.ts'
 
 /** Maximum number of truncated records that one commit removes. */
 const SWEEP_MAX = 2_000
+/** A commit that takes longer means that the disk hangs. */
+const STALLED_MS = 1_000
+const BUFFERING_MS_MAX = 10_000
 
 /**
  * Calls `then`, in a turn of the actor, when all changes so far are durable. Calls are made in
@@ -36,6 +39,17 @@ export function markSoon(state: ReplicaState, cx: Context): void {
     state.marking = false
     flush(state, cx)
   })
+}
+
+/** For how long the disk has hung. 0 if it does not. */
+export function stalledMs({ committingSinceMs }: ReplicaState, cx: Context): number {
+  const tookMs = committingSinceMs === undefined ? 0 : cx.monotonic() - committingSinceMs
+  return tookMs > STALLED_MS ? Math.floor(tookMs) : 0
+}
+
+/** Entries wait in memory while the disk hangs. After a while, new ones are left to a later catch-up. */
+export function takesEntries(state: ReplicaState, cx: Context): boolean {
+  return stalledMs(state, cx) < BUFFERING_MS_MAX
 }
 
 export function storeOf(state: ReplicaState): ChecksummedStore {
@@ -85,7 +99,7 @@ export function unreadable(state: ReplicaState, cx: Context, cause: Error): void
 }
 
 function flush(state: ReplicaState, cx: Context): void {
-  if (state.committing) return
+  if (state.committingSinceMs !== undefined) return
   const swept = sweep(state)
   const operations = [...takeOperations(state.replica), ...swept]
   const { waiting, first } = state
@@ -94,7 +108,7 @@ function flush(state: ReplicaState, cx: Context): void {
     for (const run of waiting) run()
     return
   }
-  state.committing = true
+  state.committingSinceMs = cx.monotonic()
   // Includes learned positions, so that they need no separate commit while there are appends.
   state.marking = false
   cx.cancel('mark')
@@ -110,7 +124,7 @@ function flush(state: ReplicaState, cx: Context): void {
           cause: outcome.error,
         })
       }
-      state.committing = false
+      state.committingSinceMs = undefined
       for (const run of waiting) run()
       const { changes, begin } = state.replica
       if (state.waiting.length > 0 || changes.length > 0 || state.first < begin) flush(state, cx)

@@ -8,8 +8,9 @@ import {
   truncatedRead,
 } from '../../../protocol/log.ts'
 import { type Context, type Handlers, type Pid, parsePid } from '../../../src/runtime/index.ts'
-import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
+import { markCorrupt, stalledMs, storeOf, unreadable, whenDurable } from './journal.ts'
 import { whenFlushed } from './lingering.ts'
+import { readPromptly } from './reading-elsewhere.ts'
 import { decodeBody, recordKey } from './records.ts'
 import { learnedTo } from './replica.ts'
 import { isMember, membersOf, type ReplicaState, timing, WAITERS_MAX, writerId } from './state.ts'
@@ -33,6 +34,8 @@ export const reading: Handlers<ReplicaState, Messages> = {
       const { replicas } = ensemble
       const learned = learnedTo(state.replica)
       const positions = { status, begin, end, promised, generations, learned, replicas, ensemble }
+      const stalled_ms = stalledMs(state, cx)
+      if (stalled_ms > 0) return cx.answer(held, { ...positions, stalled_ms })
       if (state.diskError === undefined) return cx.answer(held, positions)
       const [{ code, message }, { path }] = [state.diskError, state.args]
       // Readers and backups must not take it for an empty replica.
@@ -68,7 +71,8 @@ export const reading: Handlers<ReplicaState, Messages> = {
       if (to > replica.end) return refuse(to, `the log ends at ${replica.end}`)
       const [gap] = replica.learned.gaps(from, to)
       if (gap !== undefined) return refuse(gap[0], 'this replica has not learned the entry')
-      readLearned(state, cx, from, to, answer)
+      const readOwn = (then: typeof answer) => readLearned(state, cx, from, to, then)
+      readPromptly(state, cx, { from, to }, readOwn, answer)
     })
   },
 

@@ -99,7 +99,11 @@ export interface ReplicaState {
   first: number
   /** Functions to call when all changes so far are durable, in order. See journal.ts. */
   waiting: Array<() => void>
-  committing: boolean
+  /** When the commit under way began, by the monotonic clock. */
+  committingSinceMs: number | undefined
+  /** Counts reads, and those that still wait for the disk although they are late. See reading-elsewhere.ts. */
+  reads: number
+  lateReads: number
   /** A commit that only records learned positions is about to start. */
   marking: boolean
   /** Counts surveys. Answers to earlier ones are ignored. */
@@ -142,7 +146,9 @@ export function newState(args: LogArgs): ReplicaState {
     diskError: undefined,
     first: 0,
     waiting: [],
-    committing: false,
+    committingSinceMs: undefined,
+    reads: 0,
+    lateReads: 0,
     marking: false,
     surveys: 0,
     recoverTo: undefined,

@@ -3,7 +3,7 @@ import type { Chosen, Learn, Learned, PromiseRequest, WriteRequest } from '../..
 import type { Payload } from '../../../protocol/message.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { isCurrent } from '../members/member-handlers.ts'
-import { markCorrupt, storeOf, unreadable, whenDurable } from './journal.ts'
+import { markCorrupt, storeOf, takesEntries, unreadable, whenDurable } from './journal.ts'
 import { leased, remainingFor } from './lease.ts'
 import { grant, refusesLease } from './lease-handlers.ts'
 import { noteLingering } from './lingering.ts'
@@ -61,6 +61,7 @@ export const voting: Handlers<ReplicaState, Messages> = {
   },
 
   WRITE(state, request, cx) {
+    if (!takesEntries(state, cx)) return cx.reply({ type: 'IGNORED' })
     const held = cx.hold()
     const vote = isCurrent(state, request, cx)
       ? replicas.write(state.replica, request)
@@ -76,7 +77,7 @@ export const voting: Handlers<ReplicaState, Messages> = {
   },
 
   LEARNED(state, body, cx) {
-    learn(state, body, cx)
+    if (takesEntries(state, cx)) learn(state, body, cx)
   },
 
   LEARN(state, body, cx) {

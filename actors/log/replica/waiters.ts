@@ -8,7 +8,7 @@ import type { CatchUp, CaughtUp } from '../../../protocol/log.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { askPositions } from '../ability.ts'
 import { catchUp } from './catch-up.ts'
-import { markSoon, whenDurable } from './journal.ts'
+import { markSoon, takesEntries, whenDurable } from './journal.ts'
 import { whenFlushed } from './lingering.ts'
 import { collects, learnedTo, missing } from './replica.ts'
 import {
@@ -147,7 +147,8 @@ function watchLag(state: ReplicaState, cx: Context): void {
   state.lagWatched = true
   cx.after('lag', timing.lagMs, () => {
     state.lagWatched = false
-    if (!state.catchingUp && lags()) waitFor(state, cx, to, 1, () => undefined)
+    if (!takesEntries(state, cx)) watchLag(state, cx)
+    else if (!state.catchingUp && lags()) waitFor(state, cx, to, 1, () => undefined)
   })
 }
 
