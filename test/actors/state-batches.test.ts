@@ -176,7 +176,6 @@ test('a snapshot shows one moment, while variables change and compaction goes on
   await c.w.advance(1)
   assert.is(await a.refusal(SnapshotVariables, next), 'PAGE_EXPIRED')
   await a.set(['x0'])
-  await c.w.advance(1)
   assert.ok((await c.positions('a')).begin > held, 'the log is truncated once it is read')
   await c.w.stop()
 })

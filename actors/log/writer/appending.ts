@@ -45,16 +45,19 @@ export function enqueueAppend(state: WriterState, cx: Context, epoch: number, bo
 }
 
 /**
- * Forms batches after the messages that have arrived by now. A timer without a delay takes its turn behind them, and
- * later ones cannot put it off.
+ * Forms batches after the messages that have arrived by now. The end of an empty job takes its turn behind them,
+ * without waiting for the clock, and later messages cannot put it off.
  */
 function gather(state: WriterState, cx: Context): void {
   if (state.isGathering || state.queue.length === 0) return
   state.isGathering = true
-  cx.after('gather', 0, () => {
-    state.isGathering = false
-    formBatches(state, cx)
-  })
+  cx.job(
+    () => Promise.resolve(),
+    () => {
+      state.isGathering = false
+      formBatches(state, cx)
+    },
+  )
 }
 
 function formBatches(state: WriterState, cx: Context): void {
