@@ -1,4 +1,6 @@
 /** Submissions with keys, and runs with owners, on a whole cluster in memory. */
+import { workloadFamilies } from '../../actors/gateway/metrics/workload-families.ts'
+import { start as startRestorable } from '../support/restore-world.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 
@@ -124,6 +126,15 @@ test('the runs of owners start side by side, each with its document and its trac
   )
   const [{ name, run }] = (await owned(w)).submissions
   assert.equal([run.key, run.owner, run.cause], ['1', entity('1'), 'for order/1 of shop'])
+  const { jobs } = (await w.call({ type: 'GET_JOBS' })).get_jobs
+  assert.equal(jobs.map(({ trigger }) => trigger).sort(), [
+    'for order/1 of shop',
+    'for order/2 of shop',
+  ])
+  assert.equal(
+    workloadFamilies([], jobs, 0).flatMap(({ samples }) => samples),
+    [],
+  )
   assert.match((await ask(w, 'START_JOB', { name })).error.message, 'belongs to an entity of shop')
   assert.match((await submit(w, { name })).error.message, 'belongs to an entity of shop')
   await w.removeJobs()
@@ -191,6 +202,28 @@ test('runs go with their owner: its service, or its lease', async () => {
   await ask(w, 'REMOVE_SERVICE', { name: 'shop' })
   await w.until(async () => w.running().length === 0)
   assert.equal([await jobNames(w), summary(await owned(w))], [[], ['e stopped']])
+  await w.stop()
+})
+
+test('a backup has the keys, and what may have run after it does not run again', async () => {
+  const { w, save, restore } = await startRestorable()
+  const now = () => w.world.clock.now() / 1000
+  const saved = { key: 'saved', owner: entity('1'), since: now() }
+  const { id } = (await submit(w, saved)).submission
+  await release(w, 'released')
+  await w.until(async () => (await stateOf(w, 'saved')) === 'finished')
+  const backup = await save()
+  const lost = { key: 'lost', owner: entity('2'), since: now() }
+  await submit(w, lost)
+  await w.until(async () => (await stateOf(w, 'lost')) === 'finished')
+  await restore(backup)
+  const listed = await owned(w)
+  assert.equal([summary(listed), listed.restored > lost.since], [['saved finished'], true])
+  assert.is((await submit(w, saved)).submission.id, id)
+  assert.is(await stateOf(w, 'released'), 'stopped')
+  assert.match((await submit(w, lost)).submission.reason, 'it may have run')
+  await submit(w, { key: 'new', owner: entity('3'), since: now() })
+  await w.until(async () => (await stateOf(w, 'new')) === 'finished')
   await w.stop()
 })
 
