@@ -34,6 +34,15 @@ export interface Team {
 /** Of an instance of a team. */
 export const teamAmounts = { cpus: 0.1, mem: 64 }
 
+/** The job of an entity. Times count from the start of the chaos. */
+export interface OwnedJob {
+  readonly key: string
+  /** The first, and then copies from nodes that have crashed or were cut off. */
+  readonly submissions: readonly number[]
+  /** When the entity leaves its state without waiting for the result. */
+  readonly leaves?: number
+}
+
 export interface WorkPlan {
   readonly cluster: Plan
   readonly schedulers: readonly string[]
@@ -42,6 +51,8 @@ export interface WorkPlan {
   readonly budgets: Readonly<Record<ServiceName, Budget>>
   readonly actions: readonly Action[]
   readonly teams: readonly Team[]
+  /** Only in the worlds `work:keys`, which have no other work. */
+  readonly ownedJobs: readonly OwnedJob[]
 }
 
 export const healthyAfterMs = 6000
@@ -55,7 +66,8 @@ const faultTypes: ReadonlySet<string> = new Set([
 
 export function drawWorkPlan(seed: string): WorkPlan {
   const draw = stream(seed, 'work')
-  const isCalm = seed.startsWith('calm:') || draw.int(4) === 0
+  const hasKeys = seed.startsWith('keys:')
+  const isCalm = seed.startsWith('calm:') || (draw.int(4) === 0 && !hasKeys)
   const names = (kind: string, count: number) =>
     Array.from({ length: count }, (_, index) => `${kind}-${index + 1}`)
   const masters = names('master', pick(draw, [1, 1, 3]))
@@ -96,7 +108,22 @@ export function drawWorkPlan(seed: string): WorkPlan {
   }
   const actions = drawActions(draw)
   const teams = [drawTeam(draw, 'shop', true), drawTeam(draw, 'lab', false)]
-  return { cluster, schedulers, isCalm, budgets, actions, teams }
+  const common = { cluster, schedulers, isCalm, budgets, teams }
+  return hasKeys
+    ? { ...common, actions: [], ownedJobs: drawOwnedJobs(draw) }
+    : { ...common, actions, ownedJobs: [] }
+}
+
+function drawOwnedJobs(draw: Random): OwnedJob[] {
+  return Array.from({ length: 60 }, (_, index) => {
+    const at = 5000 + draw.int(chaosMs - 5000)
+    const copies = Array.from(
+      { length: draw.int(4) },
+      () => at + draw.int(pick(draw, [50, 90_000])),
+    )
+    const leaves = draw.int(3) === 0 && { leaves: at - 5000 + draw.int(15_000) }
+    return { key: `order-${index}`, submissions: [at, ...copies], ...leaves }
+  })
 }
 
 function drawTeam(draw: Random, role: string, hasStorage: boolean): Team {

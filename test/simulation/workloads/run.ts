@@ -16,6 +16,7 @@ import { SimulatedHost } from '../host.ts'
 import type { Outcome, RunOptions } from '../outcome.ts'
 import { runStory } from '../story.ts'
 import { watch } from '../watchers.ts'
+import { Owners } from './owners.ts'
 import { serviceNames, type WorkPlan } from './plan.ts'
 import { elementMsMax, Programs } from './programs.ts'
 import {
@@ -114,6 +115,7 @@ class WorkRun {
     const user = new User(this.#plan, clock, connection)
     this.#user = user
     for (const host of this.#hosts.values()) host.start()
+    if (this.#plan.ownedJobs.length > 0) return this.#jobsOfEntities()
     const service = Object.fromEntries(
       serviceNames.map((name) => [name, user.documentOf(name, 'good')]),
     )
@@ -126,6 +128,23 @@ class WorkRun {
     await this.#gangAmidSmallWork()
     await this.#growWithinLimits()
     await this.#largeServiceAmidSmallWork()
+  }
+
+  async #jobsOfEntities(): Promise<void> {
+    const user = this.#user
+    const owners = new Owners(this.#plan.ownedJobs, user, this.#programs)
+    await this.#until('a scheduler leads', async () => !(await user.get('GET_JOBS', {})) && 'none')
+    owners.start()
+    await this.#chaos()
+    await this.#until('every entity has its result', async () => {
+      owners.check()
+      return owners.obstacle()
+    })
+    // One failed job and one other may stay.
+    await this.#until('released jobs are removed', async () => {
+      const listed = (await user.get('GET_JOBS', {}))?.jobs
+      return !(listed?.length <= 2) && JSON.stringify(listed)
+    })
   }
 
   async #chaos(): Promise<void> {

@@ -15,6 +15,7 @@ function testWork(seed: string): void {
 }
 
 testWork(`calm:${testSeed}`)
+testWork(`keys:${testSeed}`)
 test.leaveRestToRelease()
 testWork(`${testSeed}.1`)
 
