@@ -5,6 +5,7 @@ import type { StoredRecord } from './core/store.ts'
 import { restoreHook } from './data/restores.ts'
 import { createData, type DataState, type StoredData } from './data/state.ts'
 import { type FilesState, serveFiles } from './files/sent-files.ts'
+import { Followers } from './jobs/followers.ts'
 import { Submissions } from './jobs/submissions.ts'
 import type { JobsState } from './jobs/workload.ts'
 import { loginsHook } from './logins/launching.ts'
@@ -61,6 +62,12 @@ export function createParts(
   const placement = createPlacement(core, { data, hooks, isRouted })
   const names = new Names(core)
   const services = createServices(core, { data, names, secrets, placement })
-  const jobs = { ...core, files, placement, submissions: new Submissions(core, loaded) }
+  const jobs = {
+    ...core,
+    files,
+    placement,
+    submissions: new Submissions(core, loaded),
+    followers: new Followers(),
+  }
   return { data, files, logins, names, secrets, placement, services, jobs }
 }

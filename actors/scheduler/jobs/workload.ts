@@ -24,7 +24,8 @@ import {
 } from '../core/workload.ts'
 import { type FilesState, linesOf } from '../files/sent-files.ts'
 import type { PlacementState } from '../placement/state.ts'
-import { awaitedNumbers } from './dependencies.ts'
+import { awaitedJobs, awaitedNumbers } from './dependencies.ts'
+import type { Followers } from './followers.ts'
 import { type JobLookup, unseenResults } from './graph.ts'
 import { isActive, isStopping, type Job, type Run } from './job.ts'
 import { decide, type JobEvaluationContext, limitMs, settle } from './reconciler.ts'
@@ -46,6 +47,8 @@ export interface JobsState extends Core {
   readonly files: FilesState
   readonly placement: PlacementState
   readonly submissions: Submissions
+  /** As of the last evaluation of each job. One that has changed since is dirty anyway. */
+  readonly followers: Followers
 }
 
 export class JobWorkload implements Workload {
@@ -83,6 +86,7 @@ export class JobWorkload implements Workload {
   }
 
   decide({ nowMs }: EvaluationContext): Plan {
+    this.#state.followers.set(this.record, awaitedJobs(this.document))
     const { pending, kills, nextEvaluationMs } = decide(this.document, this.#context(nowMs))
     this.#state.submissions.review(this)
     return {
@@ -247,7 +251,8 @@ export class JobWorkload implements Workload {
 
   /** Marks the jobs that run after this one for evaluation. */
   wakeChildren(): void {
-    for (const { record } of this.#children()) markDirty(this.#state, record)
+    for (const record of this.#state.followers.of(this.document.name))
+      markDirty(this.#state, record)
   }
 
   #children(): JobWorkload[] {

@@ -115,6 +115,7 @@ function removeWorkload(
     workload instanceof JobWorkload ? state.jobs.submissions.remove(workload, reason) : []
   forgetPlan(state.placement, record)
   state.names.remove(record)
+  state.jobs.followers.set(record, [])
   const end = () => {
     // Only now: until the removal is written, the next scheduler would go on with the service.
     for (const task of workload.members()) {
