@@ -18,6 +18,7 @@ const simulators: Readonly<Record<string, string>> = {
   servers: 'servers/simulator.ts',
   work: 'workloads/simulator.ts',
   'work:calm': 'workloads/simulator.ts',
+  'work:keys': 'workloads/simulator.ts',
   data: 'workloads/simulator.ts',
   'data:restore': 'workloads/simulator.ts',
   'data:loss': 'workloads/simulator.ts',
