@@ -79,7 +79,7 @@ export const stopCommand = clusterCommand({
       return forEach(all, ({ name, runs }) => stop(name, runs, true), terminal)
     }
     const hasNames = targets.some(({ given }) => parseRunId(given) === undefined)
-    const known = hasNames ? await knownNames(client, 'job') : undefined
+    const known = hasNames && targets.length > 1 ? await knownNames(client, 'job') : undefined
     return forEach(
       targets,
       async ({ given, numbers }) => {
@@ -133,7 +133,7 @@ export const rmCommand = clusterCommand({
       await confirm(`remove ${counted(all.length, 'job')}:`, all, options.yes, terminal)
       return forEach(all, ({ name }) => unlessMissing(remove(name)), terminal)
     }
-    const known = await knownNames(client, 'job')
+    const known = given.length > 1 ? await knownNames(client, 'job') : undefined
     // Several removals run at once, so they cannot ask.
     const caution = { yes: options.yes, terminal: given.length === 1 ? terminal : {}, strict: true }
     const nameOf = (each: string) =>
