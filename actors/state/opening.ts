@@ -102,6 +102,7 @@ export function follow(state: StateActor, cx: Context): void {
   const current = inTerm(state)
   const again = () => cx.after('follow', FOLLOW_MS, () => follow(state, cx), { upkeep: true })
   cx.ask(state.replica, Positions, {}, {}, (outcome) => {
+    if (outcome.ok) state.stalledMs = outcome.value.stalled_ms ?? 0
     if (!outcome.ok || outcome.value.status !== 'VOTING' || !current()) return again()
     const { begin, learned, promised } = outcome.value
     if (state.phase === 'open' && promised > state.epoch) {

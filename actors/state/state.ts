@@ -42,6 +42,8 @@ export interface StateActor extends StateArgs {
   catalog: Catalog
   /** Whether the catalog has once reached the end of the log. */
   hasCaughtUp: boolean
+  /** For how long the disk of its replica had hung when it last asked. */
+  stalledMs: number
   /** The monitor of the replica. */
   monitor: number | undefined
   /** The variables with an append under way, and the requests that wait for it. */
@@ -76,6 +78,14 @@ export interface StateActor extends StateArgs {
 /** The catalog of a writer may end this far before its log, because it takes no truncations. */
 export const WRITER_LAG = 16
 
+/** A writer can do without its own disk for so long. It must hand over before its replica stops taking entries. */
+const WRITER_STALLED_MS_MAX = 5_000
+
+/** Whether the other nodes should choose this one. An election needs its disk. */
+export function canServe({ hasCaughtUp, phase, stalledMs }: StateActor): boolean {
+  return hasCaughtUp && stalledMs <= (phase === 'open' ? WRITER_STALLED_MS_MAX : 0)
+}
+
 /** Maximum number of waiting requests. */
 export const QUEUE_MAX = 10_000
 
@@ -88,6 +98,7 @@ export function newState(args: StateArgs, nowMs: number): StateActor {
     epoch: 0,
     catalog: new Catalog(0, args.kindOf),
     hasCaughtUp: false,
+    stalledMs: 0,
     monitor: undefined,
     changing: new Map(),
     adding: 0,

@@ -15,7 +15,7 @@ import { changes } from './changes.ts'
 import { follow, replicaEnded } from './opening.ts'
 import { queries } from './queries.ts'
 import { countedVariables } from './room.ts'
-import { close, type Hints, newState, type StateActor, type StateArgs } from './state.ts'
+import { canServe, close, type Hints, newState, type StateActor, type StateArgs } from './state.ts'
 
 export interface StateOptions {
   readonly node: string
@@ -70,8 +70,8 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
     ...changes,
 
     LOCATE_STATE(state, _body, cx) {
-      const { replica, follows, hasCaughtUp, variablesMax, elections } = state
-      const progress = hasCaughtUp
+      const { replica, follows, variablesMax, elections } = state
+      const progress = canServe(state)
         ? { usage: countedVariables(state) / Math.max(1, variablesMax) }
         : { is_behind: true }
       // Only the writer knows that no later entry completes a variable.
