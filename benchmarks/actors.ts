@@ -3,9 +3,13 @@
  * and links on one node. Erlang/OTP takes turns with it, if it is installed (Debian: erlang-base).
  *
  * node build/benchmarks/actors.js [--quick] [--json] [--part NAME]
+ *
+ * BASELINE names the `dist/src/cli/main.js` of another release. Its requests within a node then take turns with
+ * ours. It copies its bodies in all rows.
  */
+import { execFile } from 'node:child_process'
 import { resolve } from 'node:path'
-import { parseArgs } from 'node:util'
+import { parseArgs, promisify } from 'node:util'
 import Table from 'cli-table3'
 import { systemClock, systemPorts } from '../src/adapters/index.ts'
 import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
@@ -28,11 +32,12 @@ const { values: flags } = parseArgs({
   options: {
     quick: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
-    /** Only one part: local, messages, requests. */
+    /** Only one part: local, local-requests, messages, requests. */
     part: { type: 'string' },
   },
 })
 const { quick, json } = flags
+const { BASELINE } = process.env
 const durationMs = quick ? 300 : 2000
 /** Pairs of actors in libprocess' benchmark LargeNumberOfLinks. */
 const pairs = quick ? 1000 : 5000
@@ -52,10 +57,12 @@ interface Line {
   readonly target?: string
   /** The result of Erlang with the same load, and Meseta's as a fraction of that. */
   readonly erlang?: { readonly value: number; readonly ratio: number }
+  /** The same for the release in BASELINE. */
+  readonly baseline?: { readonly value: number; readonly ratio: number }
 }
 
 const differences = `Both sides run the same load, with one thread for each node.
-Meseta also: copies each payload, limits mailboxes, runs each turn through XState, and registers each actor by its id.
+Meseta also: copies each payload that is not frozen, limits mailboxes, runs each turn through XState, and registers each actor by its id.
   It gives each request a time-out, and refuses it if its receiver dies. Between nodes, it checks each body, and goes through a broker.
 Erlang also: gives each process its own heap, and can interrupt a process anywhere. Its plain processes have no gen_server.
   Within a node, it shares a payload of more than 64 bytes, which cannot change. Its nodes are connected directly.`
@@ -191,14 +198,40 @@ function breakLinks(node: Node, done: (operations: number) => void): void {
   for (const stop of stops) stop()
 }
 
+type Exchange = readonly [part: string, what: string, target: string, ActorsCase]
+
+function localRequests(in_flight: number, bytes: number, frozen: boolean): Exchange {
+  const what = `local requests, ${in_flight} in flight, ${bytes} B, ${frozen ? 'frozen' : 'copied'}`
+  return ['local-requests', what, '', { nodes: 1, bytes, in_flight, frozen }]
+}
+
+/** Requests a second within a node of another release. */
+async function rateOf(main: string, { bytes, in_flight }: ActorsCase): Promise<number> {
+  const load = ['--nodes=1', `--bytes=${bytes}`, `--in-flight=${in_flight}`]
+  const args = [
+    main,
+    'bench',
+    'actors',
+    ...load,
+    `--duration=${durationMs}ms`,
+    '--runs=1',
+    '-o',
+    'json',
+  ]
+  const { stdout } = await promisify(execFile)(process.execPath, args)
+  return (JSON.parse(stdout) as { results: CaseResult[] }).results[0]!.per_second
+}
+
 /** Messages and requests. Each is measured in turns with its limit and with Erlang, because the load of the machine changes. */
 async function exchanges(): Promise<Line[]> {
-  const all: ReadonlyArray<readonly [part: string, what: string, target: string, ActorsCase]> = [
+  const all: readonly Exchange[] = [
     // V8 keeps up to 64 bytes on its heap, and needs the system's allocator for each larger copy.
     ['local', 'local messages, one way, 16 B', '1 M/s', { nodes: 1, bytes: 16 }],
     ['local', 'local messages, one way, 128 B', '', { nodes: 1, bytes: 128 }],
-    ['local', 'local requests, 250 in flight, 16 B', '', { nodes: 1, bytes: 16, in_flight: 250 }],
-    ['local', 'local requests, 1 in flight, 128 B', '', { nodes: 1, bytes: 128, in_flight: 1 }],
+    localRequests(250, 16, false),
+    localRequests(250, 16, true),
+    localRequests(1, 128, false),
+    localRequests(1, 128, true),
     ['messages', 'two nodes, one way, 128 B', '80 %', { nodes: 2, bytes: 128 }],
     ['messages', 'two nodes, one way, 1024 B', '80 %', { nodes: 2, bytes: 1024 }],
     [
@@ -219,10 +252,12 @@ async function exchanges(): Promise<Line[]> {
     if (!runs(part)) continue
     const results: CaseResult[] = []
     const ofErlang: number[] = []
+    const ofBaseline: number[] = []
     for (let turn = 0; turn < turns; turn++) {
       const report = await measurePlan({ benchmark: 'actors', cases: [given], durationMs })
       results.push(...report.results)
       if (erlang !== undefined) ofErlang.push(await erlang.exchange(given, durationMs))
+      if (BASELINE && part === 'local-requests') ofBaseline.push(await rateOf(BASELINE, given))
     }
     const limits = results.flatMap(({ bare_nats }) => bare_nats ?? [])
     measured.push({
@@ -232,6 +267,12 @@ async function exchanges(): Promise<Line[]> {
         ofErlang,
       ),
       target,
+      ...(ofBaseline.length > 0 && {
+        baseline: {
+          value: median(ofBaseline),
+          ratio: median(ofBaseline.map((value, turn) => results[turn]!.per_second / value)),
+        },
+      }),
       ...(limits.length > 0 && {
         limit: median(limits.map(({ per_second }) => per_second)),
         ratio: median(limits.map(({ ratio }) => ratio)),
@@ -250,13 +291,22 @@ function rate(what: string, rates: readonly number[], ofErlang: readonly number[
 
 function print(lines: readonly Line[]): void {
   const table = new Table({
-    head: ['', 'figure', 'bare NATS', 'ratio', 'target', 'Erlang', 'ratio'],
+    head: [
+      '',
+      'figure',
+      'bare NATS',
+      'ratio',
+      'target',
+      'Erlang',
+      'ratio',
+      ...(BASELINE ? ['BASELINE', 'ratio'] : []),
+    ],
     style: { head: [], border: [] },
-    colAligns: ['left', 'right', 'right', 'right', 'right', 'right', 'right'],
+    colAligns: ['left', ...Array<'right'>(8).fill('right')],
   })
   const percent = (value: number) => `${(100 * value).toFixed(0)} %`
   const perSecond = (value: number) => `${Math.round(value).toLocaleString('en')}/s`
-  for (const { what, value, spread, limit, ratio, target, erlang } of lines) {
+  for (const { what, value, spread, limit, ratio, target, erlang, baseline } of lines) {
     table.push([
       what,
       `${perSecond(value)}${spread === undefined ? '' : ` ± ${percent(spread)}`}`,
@@ -265,6 +315,7 @@ function print(lines: readonly Line[]): void {
       target ?? '',
       erlang === undefined ? '' : perSecond(erlang.value),
       erlang === undefined ? '' : percent(erlang.ratio),
+      ...(baseline === undefined ? [] : [perSecond(baseline.value), percent(baseline.ratio)]),
     ])
   }
   process.stdout.write(`${table}\n`)

@@ -81,9 +81,18 @@ export function flooder(node: string, bytes: number): ChildSpec {
   return driver((cx) => cx.send(pid('source', node), Flood, { to: pid('sink', cx.node), bytes }))
 }
 
+interface Request {
+  readonly data: unknown
+}
+
+/** The answer to a frozen one is frozen too. */
+export function requestOf(bytes: number, isFrozen: boolean): Request {
+  const data = new Uint8Array(bytes)
+  return isFrozen ? Object.freeze({ data: Object.freeze({ data }) }) : { data }
+}
+
 /** Keeps `inFlight` requests to the sink of a node pending, and counts the answers. */
-export function asker(node: string, bytes: number, inFlight: number, counts: Counts): ChildSpec {
-  const request = { data: new Uint8Array(bytes) }
+export function asker(node: string, request: Request, inFlight: number, counts: Counts): ChildSpec {
   const to = pid('sink', node)
   let asked = 0
   const ask = (cx: Context): void => {

@@ -2,7 +2,7 @@
 import { systemPorts } from '../adapters/index.ts'
 import { natsTransport } from '../adapters/nats/nats.ts'
 import { startNode } from '../runtime/index.ts'
-import { asker, type Counts, flooder, sink, source } from './actor-load.ts'
+import { asker, type Counts, flooder, requestOf, sink, source } from './actor-load.ts'
 import { askEcho } from './bare-nats.ts'
 import { BenchError } from './failure.ts'
 import {
@@ -25,6 +25,8 @@ export interface ActorsCase {
   readonly bytes: number
   /** Of requests. Absent: messages go one way, as fast as they are handled. */
   readonly in_flight?: number
+  /** Requests and answers are frozen, so that a node does not copy them. */
+  readonly frozen?: boolean
 }
 
 export interface ActorsResult extends ActorsCase, Figures {
@@ -52,13 +54,15 @@ export async function measureActors(
 
 async function underLoad(
   testbed: Testbed,
-  { nodes, bytes, in_flight }: ActorsCase,
+  { nodes, bytes, in_flight, frozen = false }: ActorsCase,
   durationMs: number,
 ): Promise<Figures> {
   const counts: Counts = { items: 0, answers: 0, latenciesMs: [] }
   const other = nodes === 1 ? 'here' : 'peer'
   const driver =
-    in_flight === undefined ? flooder(other, bytes) : asker(other, bytes, in_flight, counts)
+    in_flight === undefined
+      ? flooder(other, bytes)
+      : asker(other, requestOf(bytes, frozen), in_flight, counts)
   const load: Load =
     in_flight === undefined
       ? { unit: 'messages', part: 'node', count: () => counts.items }
