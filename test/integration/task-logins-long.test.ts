@@ -34,7 +34,7 @@ async function asAnn(line: string): Promise<string> {
   return stdout
 }
 
-function documentOf(role: string, logins: Record<string, string>): string {
+function documentOf(role: string, logins: Record<string, string | string[]>): string {
   const command = 'cd / && env && cat "$MESETA_NATS_CREDENTIALS" && echo ready && exec sleep 1000'
   const services = Object.entries(logins).map(([name, login]) => [name, { command, login }])
   const file = join(home, `${role}.json`)
@@ -142,6 +142,31 @@ asRoot('actors reach no part of the cluster', slow, async () => {
   // The broker allows these, but nobody listens in its account.
   for (const subject of ['meseta.work.logins', 'meseta.work.file', '$SRV.PING'])
     assert.is(await ask(tasks['lab/a'], subject, {}), '503', subject)
+})
+
+asRoot('a service with the login "jobs" runs one, and reads its output', slow, async () => {
+  await asAnn(`apply -f ${documentOf('shop', { j: ['actors', 'jobs'] })}`)
+  const task = await taskOf('shop/j')
+  const call = (type: string, fields: object, subject = 'work') =>
+    ask(task, `meseta.${subject}.call`, { type, [type.toLowerCase()]: fields })
+  const submitted = await call('SUBMIT_RUN', { name: 'who', document: { command: 'id -un' } })
+  assert.is(submitted.submit_run.submission.name, 'shop/who')
+  const finished = async () => {
+    const { run } = (await call('GET_RUN', { name: 'who', run: 1, wait_ms: 20_000 })).get_run
+    return run.state === 'finished' && run.tasks[0]
+  }
+  const { task_id, agent_id } = await until(finished, { what: 'the run', ...patiently })
+  const [framework] = (await call('GET_SCHEDULER', {})).get_scheduler.framework_ids
+  const path = `/frameworks/${framework}/executors/${task_id}/runs/latest/stdout`
+  const { read_file } = await call('READ_FILE', { path, offset: 0 }, `agent.${agent_id}`)
+  assert.is(Buffer.from(read_file.data, 'base64').toString(), 'team-shop\n')
+  assert.is(await call('GET_JOB', { name: 'lab/a' }), 'DENIED')
+  assert.is(await call('GET_STATE', {}, `agent.${agent_id}`), 'DENIED')
+  assert.is(await call('GET_STATE', {}, 'master'), 'PERMISSIONS_VIOLATION')
+  // Their common account now has a way to the scheduler, but only for this login.
+  assert.is(await ask(tasks['shop/a'], 'meseta.work.call', {}), 'PERMISSIONS_VIOLATION')
+  await task.connection.close()
+  await asAnn('service rm j --yes')
 })
 
 asRoot('each login lists the nodes that it may see, and is told of the others', slow, async () => {
