@@ -70,6 +70,26 @@ test('a service counts once through crashes of the master and its agent', async 
   await w.stop()
 })
 
+test('the ends of short tasks do not make the agent measure its other tasks', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  await w.apply({ service: { web: { command: 'sleep infinity', cpus: 1 } } })
+  await w.until(async () => w.running().length === 1)
+  const { disk } = w.world.ports('a1')
+  const readFile = disk.readFile.bind(disk)
+  let readings = 0
+  disk.readFile = (path) => {
+    if (/web.*\.plan$/.test(path)) readings++
+    return readFile(path)
+  }
+  await runJob(w, 'short', { command: 'sleep 2', cpus: 1, count: 30, parallelism: 1 })
+  await w.world.advance(120_000)
+  assert.ok(readings >= 2 && readings <= 10, `${readings} readings`)
+  assertSeconds((await report(w, { job: 'short' })).usage[0]?.cpu_hours, 60)
+  await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'web' } })
+  await w.removeJobs()
+  await w.stop()
+})
+
 test('a stepped clock changes no sum', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   await runJob(w, 'train', { command: 'sleep 200', cpus: 1 })

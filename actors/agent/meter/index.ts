@@ -119,8 +119,12 @@ function read(state: AgentState, cx: Context): void {
   meter.isReading = true
   meter.dueMs = Number.POSITIVE_INFINITY
   const collectors = meter.collectors.splice(0)
+  const hasCustom = executorsOf(state).some(isCustom)
+  // A command reports its own CPU time at its end, which is no reason to visit all other processes.
+  const measures = collectors.length > 0 || hasCustom || untilMeasuring(meter, cx) <= AFTER_END_MS
+  if (measures) meter.measuredMs = cx.monotonic()
   cx.job(
-    () => cpuTimes(state, cx),
+    async () => (measures ? cpuTimes(state, cx) : new Map<string, number>()),
     (times) => {
       if (isClosed()) return
       count(meter, times.ok ? times.value : new Map(), cx)
@@ -134,12 +138,18 @@ function read(state: AgentState, cx: Context): void {
           meter.isReading = false
           for (const answer of collectors) answer(meter.batches)
           if (meter.collectors.length > 0 || meter.dueMs <= cx.monotonic()) read(state, cx)
-          else if (isRunning(meter))
-            readWithin(state, executorsOf(state).some(isCustom) ? READ_CUSTOM_MS : READ_MS, cx)
+          else if (isRunning(meter)) {
+            const isAnyCustom = executorsOf(state).some(isCustom)
+            readWithin(state, isAnyCustom ? READ_CUSTOM_MS : untilMeasuring(meter, cx), cx)
+          }
         },
       )
     },
   )
+}
+
+function untilMeasuring({ measuredMs }: Meter, cx: Context): number {
+  return Math.max(AFTER_END_MS, measuredMs + READ_MS - cx.monotonic())
 }
 
 /** By the id of the container. */

@@ -37,6 +37,8 @@ export interface Meter {
   leaderMs: number | undefined
   /** The next reading, on the monotonic clock. */
   dueMs: number
+  /** When the processes were last measured, on the monotonic clock. */
+  measuredMs: number
   /** Monotonic time from which the end of a task may cause a reading at once. */
   promptFromMs: number
   isReading: boolean
@@ -63,6 +65,7 @@ export function newMeter(): Meter {
     hostMs: 0,
     leaderMs: undefined,
     dueMs: Number.POSITIVE_INFINITY,
+    measuredMs: Number.NEGATIVE_INFINITY,
     promptFromMs: Number.NEGATIVE_INFINITY,
     isReading: false,
     collectors: [],
