@@ -125,14 +125,23 @@ export async function withAccess<Options extends Partial<SpawnOptions>>(
   const opened = await withOwnFiles(options, run, config, support, ports)
   const canMount = support?.workDir !== undefined && support.missing.mounts === undefined
   if (config.builtInUser === undefined || !canMount) return opened
-  // The work directory itself may be closed.
-  const own = ['', '/bin', '/containers', '/slaves', '/volumes'].map(
-    (each) => support.workDir + each,
-  )
-  const ways = await waysTo([...own, ...installedFolders()], ports.disk)
+  const ways = await waysOfBuiltInUsers(support, ports.disk)
   return ways.length === 0
     ? opened
     : { ...opened, reachable: [...ways, ...(opened.reachable ?? [])] }
+}
+
+/** The search that is under way for each agent. Tasks that start together share it. */
+const searches = new WeakMap<HostSupport, Promise<string[]>>()
+
+function waysOfBuiltInUsers(support: HostSupport, disk: Disk): Promise<string[]> {
+  return searches.getOrInsertComputed(support, () => {
+    // The work directory itself may be closed.
+    const own = ['', '/bin', '/containers', '/slaves', '/volumes'].map(
+      (each) => support.workDir + each,
+    )
+    return waysTo([...own, ...installedFolders()], disk).finally(() => searches.delete(support))
+  })
 }
 
 /** Makes way to its sandbox and its volumes. */

@@ -4,13 +4,14 @@
  */
 import { posix } from 'node:path'
 import type { Disk } from '../../src/runtime/index.ts'
-import { isWithin, realPath } from './links.ts'
+import { isWithin, type Lookups, realPath } from './links.ts'
 
 /**
  * What `SpawnOptions.reachable` needs to lead everybody to these folders. It has each step from the first
  * closed folder on, so nothing beside the way becomes visible.
  */
-export async function waysTo(folders: readonly string[], disk: Disk): Promise<string[]> {
+export async function waysTo(folders: readonly string[], files: Disk): Promise<string[]> {
+  const disk = examiningOnce(files)
   const places = await Promise.all(folders.map((folder) => realPath(folder, disk)))
   const ends = [...new Set([...folders, ...places])]
   const isShownWhole = (path: string) => ends.some((end) => isWithin(path, end))
@@ -29,7 +30,16 @@ export async function waysTo(folders: readonly string[], disk: Disk): Promise<st
   return [...steps]
 }
 
-async function isClosedToOthers(folder: string, disk: Disk): Promise<boolean> {
+/** The folders have most of their steps in common. */
+function examiningOnce(disk: Disk): Lookups {
+  const found = new Map<string, ReturnType<Disk['stat']>>()
+  return {
+    stat: (path) => found.getOrInsertComputed(path, () => disk.stat(path)),
+    readlink: (path) => disk.readlink(path),
+  }
+}
+
+async function isClosedToOthers(folder: string, disk: Lookups): Promise<boolean> {
   const found = await disk.stat(folder).catch(() => undefined)
   return found?.kind === 'directory' && (found.mode & 0o001) === 0
 }

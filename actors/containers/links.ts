@@ -33,7 +33,9 @@ export async function wayTo(
   return { place, through }
 }
 
-export async function realPath(path: string, disk: Disk): Promise<string> {
+export type Lookups = Pick<Disk, 'stat' | 'readlink'>
+
+export async function realPath(path: string, disk: Lookups): Promise<string> {
   const linkAt = async (at: string) =>
     (await disk.stat(at))?.kind === 'symlink' ? disk.readlink(at) : undefined
   return (await wayTo(path, linkAt)).place

@@ -114,11 +114,20 @@ export async function exactMemoryMb(all: readonly ProcessLoad[], ports: Ports): 
   return total
 }
 
+/** The count that is under way on each host. It reads every process, so tasks that start together share it. */
+const threadCounts = new WeakMap<Ports, Promise<Map<number, number>>>()
+
 export async function threadsOfUser(uid: number, ports: Ports): Promise<number> {
-  let threads = 0
+  const count = () => threadsByUser(ports).finally(() => threadCounts.delete(ports))
+  return (await threadCounts.getOrInsertComputed(ports, count)).get(uid) ?? 0
+}
+
+async function threadsByUser(ports: Ports): Promise<Map<number, number>> {
+  const threads = new Map<number, number>()
   for (const pid of await listPids(ports)) {
     const status = await read(pid, 'status', ports)
-    if (status.includes(`\nUid:\t${uid}\t`)) threads += threadsIn(status)
+    const uid = sumOf(status, /^Uid:\s+(\d+)/gm)
+    threads.set(uid, (threads.get(uid) ?? 0) + threadsIn(status))
   }
   return threads
 }

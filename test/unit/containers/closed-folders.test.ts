@@ -44,4 +44,14 @@ test('an open way needs nothing', async () => {
   assert.equal(await waysTo(['/usr/bin'], disk), [])
 })
 
+test('a step that several folders have in common is examined once', async () => {
+  const examined: string[] = []
+  const stat: typeof disk.stat = (path) => {
+    examined.push(path)
+    return disk.stat(path)
+  }
+  await waysTo(['/usr/lib', '/usr/lib/missing', '/usr/bin'], { ...disk, stat })
+  assert.equal(examined.toSorted(), ['/usr', '/usr/bin', '/usr/lib', '/usr/lib/missing'])
+})
+
 test.run()
