@@ -4,7 +4,7 @@
  * - `true` through one real agent, many in flight; the limit is the same program started as often by Node's
  *   `spawn`, with as many in flight, in this process;
  * - the same with one in flight, for the latency;
- * - the same with limits, and in an image; the limits are a program that makes, uses and removes the same
+ * - the same with limits, also as a built-in user, and in an image; the limits are a program that makes, uses and removes the same
  *   control groups, and `crun run` of the same files;
  * - simulated tasks on simulated agents, as in `meseta bench tasks`.
  *
@@ -17,6 +17,7 @@
 import { spawn } from 'node:child_process'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
+import { taskUser } from '../protocol/task-user.ts'
 import type { TasksResult } from '../src/bench/frameworks.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
 import { TaskStream, type TaskStreamOptions } from '../src/bench/task-stream.ts'
@@ -51,7 +52,7 @@ const realInFlight = quick ? 16 : 128
 /** Keeps two cores busy, unless tasks are so short that they mostly wait for offers and answers. */
 const bareInFlight = 8
 /** After so many, master and agent have compiled what runs often; until then they are three times slower. */
-const warmTasks = quick ? 1 : 2000
+const warmTasks = quick ? 1 : 5000
 const latencySamples = quick ? 10 : 100
 const simulatedAgents = quick ? 500 : 5000
 const simulatedInFlight = 2000
@@ -200,6 +201,14 @@ async function containers(): Promise<Line[]> {
         { limits },
         realInFlight,
         warmTasks,
+        () => rawLimited({ resources, limits }),
+      ],
+      [
+        // As a team's task has it, with its own /etc/passwd.
+        'with limits and a built-in user',
+        { limits, command: { value: 'true', user: taskUser.name } },
+        realInFlight,
+        500,
         () => rawLimited({ resources, limits }),
       ],
       [

@@ -16,7 +16,7 @@ export interface TaskStreamOptions {
   /** Unless `each` names an executor. */
   readonly command: string | (() => string)
   /** Other requests of its tasks. */
-  readonly more?: Pick<TaskInfo, 'container' | 'limits'>
+  readonly more?: Pick<TaskInfo, 'command' | 'container' | 'limits'>
   /** For unused offers. */
   readonly refuseSeconds: number
 }
