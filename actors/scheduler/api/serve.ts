@@ -279,7 +279,8 @@ function dispatch(
   const common = { repeatable: true, ...namespacesFor(state, caller) }
   const done = (answer: object) => send(ok({ repeatable: true, ...answer }))
   // APPLY_WORK looks up each service and job by itself.
-  const before = id === undefined || type === 'APPLY_WORK' ? undefined : answerTo(state, id)
+  const before =
+    id === undefined || type === 'APPLY_WORK' ? undefined : answerTo(state, id, namesIn(call)[0])
   if (before !== undefined) {
     state.records.whenWritten(removalsRecord, () =>
       state.records.whenWritten(before.record, () => done(before.answer)),
