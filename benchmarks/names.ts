@@ -3,7 +3,7 @@
  * throughput of a connection by name, new connections a second, the time until a change is in the kernel
  * of every host, and the bytes that are sent for it.
  *
- * node build/benchmarks/names.js [--quick] [--json]
+ * node build/benchmarks/names.js [--json] [--services N] [--rounds N] [--seconds N]
  *
  * The references are a direct connection to the same instance, the same task with the rules of the policy
  * switched off, and the size of the whole table.
@@ -19,8 +19,8 @@ const { values: flags } = parseArgs({
     quick: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
     services: { type: 'string', default: '1000' },
-    rounds: { type: 'string', default: '7' },
-    seconds: { type: 'string', default: '2' },
+    rounds: { type: 'string', default: '5' },
+    seconds: { type: 'string', default: '1' },
   },
 })
 const [services, rounds] = [Number(flags.services), Number(flags.rounds)]
@@ -87,6 +87,10 @@ interface Seen {
   readonly bytes: number
 }
 
+function reached(step: string): void {
+  process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${step}\n`)
+}
+
 const soon = <T>(what: string, condition: () => Promise<T> | T) =>
   until(condition, { what, timeoutMs: 300_000, intervalMs: 500 })
 
@@ -121,8 +125,11 @@ async function applyServices(server: Host) {
       if (index % TEAMS === team)
         service[`other${index}`] = { ...on('h1'), ports, command: idle(100_000) }
     await server.run('cat >work.json', JSON.stringify({ service }))
-    await server.run(`meseta team add team${team} && meseta apply -f work.json --role team${team}`)
+    // Test hosts may lack controllers. Their agents would then spend both cores on measuring 1,000 tasks.
+    await server.run(`meseta team add team${team} --no-memory-limit --processes none`)
+    await server.run(`meseta apply -f work.json --role team${team}`)
   }
+  reached('all services are applied')
   const others = `${services - Object.keys(measured).length}\n`
   await soon('all services', async () => (await server.run("pgrep -cfx 'sleep 100000'")) === others)
   return soon('the instance', async () => {
@@ -237,13 +244,14 @@ if (problem !== undefined) {
 const hosts = new Hosts()
 try {
   const all = await startCluster(hosts)
+  reached('the cluster runs')
   const port = await applyServices(all[0])
+  reached('all services run')
   const direct = [all[1].address, String(port)] as const
-  const result = {
-    ...(await rates(all[2], 'plain', direct)),
-    bridged: await rates(all[2], 'bridged', direct),
-    ...(await changes(all)),
-  }
+  const plain = await rates(all[2], 'plain', direct)
+  const bridged = await rates(all[2], 'bridged', direct)
+  reached('the rates are measured')
+  const result = { ...plain, bridged, ...(await changes(all)) }
   if (flags.json)
     process.stdout.write(
       `${JSON.stringify({ benchmark: 'names', services, ...result }, null, 2)}\n`,
