@@ -3,7 +3,7 @@ import type { ShownEntry } from '../../../protocol/entity-pages.ts'
 import { count, momentTime, plural } from '../format.ts'
 import { now } from '../live.ts'
 import type { EntityView } from '../view-models/index.ts'
-import { EntityLink } from './entity-waits.tsx'
+import { EntityLink, RunLink } from './entity-waits.tsx'
 
 const GAP = 'Turns may be missing here.'
 
@@ -69,6 +69,7 @@ function Details({ service, entry }: { service: string; entry: ShownEntry }) {
   const {
     from,
     key,
+    job_run,
     sent,
     sent_count = sent.length,
     outcome,
@@ -88,6 +89,11 @@ function Details({ service, entry }: { service: string; entry: ShownEntry }) {
       {from && (
         <p>
           From <EntityLink service={service} to={from} />
+        </p>
+      )}
+      {job_run && (
+        <p>
+          Run <RunLink id={job_run} />
         </p>
       )}
       {key !== undefined && <p class="muted">Key {key}</p>}

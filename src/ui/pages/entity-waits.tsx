@@ -1,5 +1,6 @@
-/** What an entity waits for besides its timers: its promises, and the messages that it has sent. */
+/** What an entity waits for besides its timers: its promises and jobs, and the messages that it has sent. */
 import type { EntityAddress } from '../../../protocol/entities.ts'
+import { parseRunId } from '../../../protocol/work/run-ids.ts'
 import { count, plural } from '../format.ts'
 import { href } from '../location.ts'
 import { Age, Until } from '../times.tsx'
@@ -9,6 +10,11 @@ const SENT_SHOWN = 50
 
 export function EntityLink({ service, to }: { service: string; to: EntityAddress }) {
   return <a href={href('entities', service, to.entity, to.id)}>{`${to.entity}/${to.id}`}</a>
+}
+
+/** The run of an entity is the only one of its job. */
+export function RunLink({ id }: { id: string }) {
+  return <a href={href('jobs', parseRunId(id)?.name ?? id)}>{id}</a>
 }
 
 const statuses = {
@@ -26,20 +32,8 @@ export function EntityWaits({ view }: { view: EntityView }) {
     <section class="waits" aria-label="Waits for">
       <h2>Waits for</h2>
       <ul>
-        {promises.map(({ name, input, status, failures, error, has_succeeded, next_ms }, index) => (
-          <li key={`promise ${index}`}>
-            <p>
-              The promise <b>{name}</b> {statuses[status]}
-              <Attempts failures={failures} nextMs={next_ms} />
-            </p>
-            {error && (
-              <p class="fail">
-                {has_succeeded && 'It succeeded, but the turn with its result threw: '}
-                {error}
-              </p>
-            )}
-            {input && <p class="mono muted">Input: {input}</p>}
-          </li>
+        {promises.map((promise, index) => (
+          <Awaited key={`promise ${index}`} promise={promise} />
         ))}
         {sent
           .slice(0, SENT_SHOWN)
@@ -68,6 +62,32 @@ export function EntityWaits({ view }: { view: EntityView }) {
         </p>
       )}
     </section>
+  )
+}
+
+function Awaited({ promise }: { promise: NonNullable<EntityView['entity']['promises']>[number] }) {
+  const { name, input, status, failures, error, has_succeeded, next_ms } = promise
+  const { is_job, job_run, obstacle } = promise
+  return (
+    <li>
+      <p>
+        The {is_job ? 'job' : 'promise'} <b>{name}</b> {statuses[status]}
+        <Attempts failures={failures} nextMs={next_ms} />
+      </p>
+      {job_run && (
+        <p>
+          Run <RunLink id={job_run} />
+        </p>
+      )}
+      {obstacle && <p class="fail">{obstacle}</p>}
+      {error && (
+        <p class="fail">
+          {has_succeeded && 'It succeeded, but the turn with its result threw: '}
+          {error}
+        </p>
+      )}
+      {input && <p class="mono muted">Input: {input}</p>}
+    </li>
   )
 }
 

@@ -1,6 +1,7 @@
 import { callScheduler } from '../calls.ts'
 import { Confirm, Facts, factsOf, InTerminal, PageHeader } from '../components.tsx'
 import { count } from '../format.ts'
+import { linkTo } from '../links.tsx'
 import { State } from '../marks.tsx'
 import { type Column, Table } from '../table.tsx'
 import { Time, Took, Until } from '../times.tsx'
@@ -13,6 +14,14 @@ function Tasks({ run: { progress } }: { run: RunRow }) {
     .filter((state) => progress[state])
     .map((state) => `, ${count(progress[state] ?? 0)} ${state}`)
   return <>{`${count(progress.finished)} of ${count(progress.count)} finished${others.join('')}`}</>
+}
+
+function Owner({ owner: { kind, name, link } }: { owner: NonNullable<RunRow['owner']> }) {
+  return (
+    <>
+      Runs for the {kind} {link === undefined ? name : linkTo(`#${link}`, name)}
+    </>
+  )
 }
 
 const columnsOf = (name: string): readonly Column<RunRow>[] => [
@@ -114,7 +123,7 @@ export function JobPage({ view }: { view: JobView }) {
           </>
         }
       >
-        {trigger === undefined ? 'Runs on request' : `Runs ${trigger}`}
+        {last?.owner ? <Owner owner={last.owner} /> : `Runs ${trigger ?? 'on request'}`}
         {paused && ', but is paused'}
         {!paused && next !== undefined && (
           <>

@@ -68,6 +68,8 @@ export interface RunRow {
   readonly due: number
   readonly cause: string
   readonly submitter?: string
+  /** The entity or the pool that it runs for. An entity has a page. */
+  readonly owner?: { readonly kind: string; readonly name: string; readonly link?: string }
   readonly state: string
   readonly begun?: number
   readonly ended?: number

@@ -14,6 +14,7 @@ import {
   type RunState,
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
+import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { describeAccess } from '../../../../src/health/service-access.ts'
 import { certificateWarnings } from '../../../../src/proxy/certificate.ts'
@@ -224,10 +225,19 @@ function runRow(run: RunState): RunRow {
     ended: ended && ended * 1000,
     reason,
     submitter: run.submitter,
+    owner: ownerOf(run),
     progress,
     used: run.usage,
     settings: run.settings && factsOf(withWordsForNone(run.settings)),
   })
+}
+
+function ownerOf({ id: runId, owner }: RunState): RunRow['owner'] {
+  if (owner === undefined) return undefined
+  const { kind, name, entity, id } = owner
+  if (entity === undefined || id === undefined) return { kind, name }
+  const service = qualifyName(name, roleOfName(runId))
+  return { kind, name: `${entity}/${id}`, link: link('entities', service, entity, id) }
 }
 
 function withWordsForNone(settings: RunSettings): Record<string, unknown> {
