@@ -18,7 +18,26 @@ const EVALUATION_MS_MAX = 60_000
 const KILL_AGAIN_MS = 30_000
 /** For one service or job in one evaluation. */
 const STEPS_MAX = 10
-export function evaluate(state: SchedulerState): void {
+/**
+ * An evaluation passes over all services and jobs, however few have changed. So the next one waits
+ * for 1 ms for every so many of them, and the events in between share it: 100 ms with 20,000.
+ */
+const WORKLOADS_PER_MS = 200
+
+interface EvaluatedState extends SchedulerState {
+  /** When the last evaluation ended (monotonic). */
+  evaluatedMs?: number
+}
+
+export function evaluate(state: EvaluatedState): void {
+  const { cx, workloads, evaluatedMs = Number.NEGATIVE_INFINITY } = state
+  const pauseMs = evaluatedMs + Math.floor(workloads.size / WORKLOADS_PER_MS) - cx.monotonic()
+  const waitMs = pauseMs > 0 ? pauseMs : evaluateNow(state)
+  cx.after('evaluate', Math.max(0, waitMs), () => evaluate(state))
+}
+
+/** Returns the time until the next evaluation is due, ms. */
+function evaluateNow(state: EvaluatedState): number {
   const nowMs = state.cx.now()
   const isNew = decideAll(state, nowMs)
   releaseFormerValues(state.services)
@@ -26,7 +45,8 @@ export function evaluate(state: SchedulerState): void {
   let waitMs = state.dirty.size > 0 ? 0 : Math.min(placeMs, EVALUATION_MS_MAX)
   for (const { nextEvaluationMs } of state.plans.values())
     waitMs = Math.min(waitMs, nextEvaluationMs - nowMs)
-  state.cx.after('evaluate', Math.max(0, waitMs), () => evaluate(state))
+  state.evaluatedMs = state.cx.monotonic()
+  return waitMs
 }
 
 /** Returns whether anything is wanted that was not wanted before. */
