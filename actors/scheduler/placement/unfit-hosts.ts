@@ -40,8 +40,10 @@ export function whyNeverFits(state: PlacementState, group: TaskGroup): string | 
   // An inactive agent may be the one that the group needs, and may come back.
   if (survey === undefined || survey.inactive.size > 0 || usesStorage(template)) return undefined
   const isSpread = together && Object.keys(place.max_per).length > 0
-  if (!isSpread && !survey.agents.some(({ agent_info }) => hasOtherValues(agent_info, place)))
-    return undefined
+  const hasRules = Object.keys({ ...place.on, ...place.not_on }).length > 0
+  const namesOtherValues =
+    hasRules && survey.agents.some(({ agent_info }) => hasOtherValues(agent_info, place))
+  if (!isSpread && !namesOtherValues) return undefined
   const role = rolesOfName(state.roles, name).main
   const constraints = new Constraints(place, state.master.region)
   const request = trialRequest(template, constraints, new SpreadCounts([]))

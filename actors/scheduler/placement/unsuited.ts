@@ -18,9 +18,9 @@ import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraint
 import { featuresOf, missingInOffer } from '../../../src/workloads/fit/features.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
 import { nextTemplateOf, siblingsOf } from '../core/groups.ts'
-import { idOf } from '../data/volumes/on-agents.ts'
+import { capacityOf } from './queue/capacity.ts'
 import type { PlacementState } from './state.ts'
-import { OUTDATED_MS } from './survey.ts'
+import { type ClusterSurvey, OUTDATED_MS } from './survey.ts'
 import { wholeAgent } from './surveyed-agents.ts'
 import type { Waiter } from './waiter.ts'
 
@@ -52,13 +52,13 @@ export function unsuitedHosts(
   const needsSurvey = needsDomains || needsFeatures || needsValues
   if (!needsSurvey && reservedAgents === undefined) return []
   surveyor.keepFresh(OUTDATED_MS)
-  const reserved =
-    reservedAgents && surveyor.last?.agents.filter((each) => reservedAgents.has(idOf(each)))
-  const hosts = [
-    ...(reserved ?? []).map(({ agent_info }) => agent_info.hostname),
-    ...(needsSurvey ? unfitHosts(state, waiter, needsDomains) : []),
-  ]
-  if (surveyor.last !== undefined && hosts.length <= HOSTS_MAX) return patternsOf(hosts)
+  const survey = surveyor.last
+  const reserved = [...(reservedAgents ?? [])].flatMap(
+    (id) => (survey && capacityOf(survey).byId.get(id))?.agent.offer.hostname ?? [],
+  )
+  const unfit = needsSurvey ? unfitHosts(state, waiter, needsDomains) : []
+  if (survey !== undefined && reserved.length + unfit.length <= HOSTS_MAX)
+    return patternsOf([...reserved, ...unfit])
   // Most agents have the features and the values, so a request that excludes no host is still of
   // use. That is not so for domains and reserved agents.
   return needsDomains || reservedAgents !== undefined ? undefined : []
@@ -68,6 +68,9 @@ export function namesDomain({ on, not_on, max_per }: Place): boolean {
   const named = Object.keys({ ...on, ...not_on, ...max_per })
   return named.includes('region') || named.includes('zone')
 }
+
+/** By survey, and by what else they depend on. Thousands of groups may wait, and most are alike. */
+const knownUnfit = new WeakMap<ClusterSurvey, Map<string, readonly string[]>>()
 
 /**
  * The names of the hosts that the group's features or rules exclude. The answer is cached in the
@@ -81,22 +84,30 @@ function unfitHosts(
 ): readonly string[] {
   const { group, role, wait } = waiter
   const survey = state.surveyor.last
+  if (survey === undefined) return []
   const template = nextTemplateOf(group)
   const members = needsDomains ? group.members.length : 0
   const { unfit } = wait
-  if (unfit?.survey === survey && unfit?.template === template && unfit.members === members)
+  if (unfit?.survey === survey && unfit.template === template && unfit.members === members)
     return unfit.hosts
-  const constraints = new Constraints(group.place, state.master.region)
-  const counts = SpreadCounts.ofTasks(siblingsOf(group))
-  const hosts = (survey?.agents ?? [])
-    .map((agent) => wholeAgent(agent, role))
-    .filter(
-      (agent) =>
-        missingInOffer(agent.offer, featuresOf(template)) !== undefined ||
-        ((needsDomains || hasOtherValues(agent.offer, group.place)) &&
-          constraints.broken(agent, needsDomains ? counts : new SpreadCounts([])) !== undefined),
-    )
-    .map(({ offer }) => offer.hostname)
+  const features = featuresOf(template)
+  const siblings = needsDomains ? siblingsOf(group) : []
+  const find = () => {
+    const constraints = new Constraints(group.place, state.master.region)
+    const counts = SpreadCounts.ofTasks(siblings)
+    return survey.agents
+      .map((agent) => wholeAgent(agent, role))
+      .filter(
+        (agent) =>
+          missingInOffer(agent.offer, features) !== undefined ||
+          ((needsDomains || hasOtherValues(agent.offer, group.place)) &&
+            constraints.broken(agent, counts) !== undefined),
+      )
+      .map(({ offer }) => offer.hostname)
+  }
+  const key = JSON.stringify([role, features, group.place, state.master.region])
+  const known = knownUnfit.getOrInsertComputed(survey, () => new Map())
+  const hosts = siblings.length > 0 ? find() : known.getOrInsertComputed(key, find)
   wait.unfit = { survey, template, members, hosts }
   return hosts
 }
