@@ -30,6 +30,8 @@ export interface BookedTask {
   readonly size: Amounts
   /** The top-level role in whose quota the task counts: `eng` for the role `eng/web`. */
   readonly topRole: string
+  /** The top-level role of its workload, which differs for storage in the role `*`. */
+  readonly shareRole: string
   /**
    * Numbers the tasks in the order of their booking. The queue compares serials to tell whether a
    * task has started after some work began to wait.
@@ -56,6 +58,8 @@ export class Books {
    * its role.
    */
   readonly byWorkload = new Map<Workload, Usage>()
+  /** The sums of `byWorkload`. */
+  readonly byShareRole = new Map<string, Usage>()
   readonly #roles: WorkloadRoles
   readonly #tasks = new Map<string, BookedTask>()
 
@@ -70,9 +74,11 @@ export class Books {
     const template = workload.templateOf(task)
     const { main, storage } = rolesOfName(this.#roles, workload.document.name)
     const topRole = topRoleOf(usesStorage(template) ? storage : main)
-    const booked = { workload, task, size: toAmounts(template), topRole, serial: ++this.serial }
+    const [size, shareRole] = [toAmounts(template), topRoleOf(main)]
+    const booked = { workload, task, size, topRole, shareRole, serial: ++this.serial }
     this.#tasks.set(task.task_id, booked)
     enter(usageIn(this.byWorkload, workload), booked)
+    enter(usageIn(this.byShareRole, shareRole), booked)
     if (!takesSharedRoom(task, template)) return
     enter(this.all, booked)
     enter(usageIn(this.byAgent, task.agent_id), booked)
@@ -87,6 +93,7 @@ export class Books {
     leaveIn(this.byAgent, booked.task.agent_id, booked)
     leaveIn(this.byTopRole, booked.topRole, booked)
     leaveIn(this.byWorkload, booked.workload, booked)
+    leaveIn(this.byShareRole, booked.shareRole, booked)
   }
 }
 

@@ -42,7 +42,6 @@ import { type Tie, tieOf } from '../data/ties.ts'
 import { explainObstacle } from '../data/watch.ts'
 import type { SeesFramework } from './held-offers.ts'
 import { capacityOf } from './queue/capacity.ts'
-import { Shares } from './queue/shares.ts'
 import { explainBarrier, explainKeptRoom, explainReservation } from './reserved.ts'
 import { REASONS_MAX } from './search.ts'
 import type { PlacementState } from './state.ts'
@@ -85,18 +84,14 @@ export function explainPlacementFailure(
  * is the first of these that applies: its data is away, it fits nowhere, its quota is reached, or
  * the result of `explainPlacementFailure`. If room is set aside for other work, the reasons say so
  * too.
- * @param shares the current shares, if the caller explains many groups and has them at hand
  */
 export function explainWait(
   state: PlacementState,
   group: TaskGroup,
   sees?: SeesFramework,
-  shares?: Shares,
 ): Reason[] {
   const first =
-    explainAbsentData(state, group) ??
-    explainNeverFits(state, group) ??
-    explainQuota(state, group, shares)
+    explainAbsentData(state, group) ?? explainNeverFits(state, group) ?? explainQuota(state, group)
   const reasons = first ? [first] : explainPlacementFailure(state, group.name, sees)
   const reserved = group.together ? undefined : explainReservation(state, group)
   const kept = explainKeptRoom(state, group) ?? reserved
@@ -247,19 +242,15 @@ function shortageByGuarantees(
  * top-level role. With a limit of 10 cpus and 8 in use, a task of 3 gets `QUOTA_REACHED`, and a
  * task of 2 does not.
  */
-export function explainQuota(
-  state: PlacementState,
-  group: TaskGroup,
-  shares?: Shares,
-): Reason | undefined {
+export function explainQuota(state: PlacementState, group: TaskGroup): Reason | undefined {
   const { surveyor, feasibility, roles } = state
   const top = topRoleOf(rolesOfName(roles, group.name).main)
   const limits = surveyor.isFresh(OUTDATED_MS) ? surveyor.last?.limits.get(top) : undefined
   if (limits === undefined || feasibility.reasons.has(group.name)) return undefined
-  const used = { ...(shares ?? new Shares(state)).usedBy(top) }
+  const used = toAmounts(state.books.byShareRole.get(top)?.used ?? {})
   const template = nextTemplateOf(group)
   const storage = newStorageOf(state.data, group, template)
-  // `Shares` does not count the disk of existing volumes, so a task with new volumes uses the
+  // The books do not count the disk of existing volumes, so a task with new volumes uses the
   // master's figure.
   if (storage > 0) used.disk = (surveyor.last?.consumed.get(top)?.disk ?? used.disk) + storage
   const count = group.together ? group.pending.length : 1

@@ -55,7 +55,7 @@ function queueOf(
       const { group, workload, wait } = waiter
       if (!isSeen(workload)) return []
       const startMs = promisedStartMs(state.decision, wait)
-      const known = explainWait(state, group, frameworksSeenBy(caller), shares)
+      const known = explainWait(state, group, frameworksSeenBy(caller))
       const reasons =
         known.length > 0 ? known : [because('AWAITS_OFFER', 'waits for free resources')]
       const entry = {

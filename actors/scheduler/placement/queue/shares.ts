@@ -56,6 +56,8 @@ export interface ShareFacts {
  */
 const TURNS_FROM = 2 ** 50
 
+type Key = string | Workload
+
 /**
  * The shares during one decision. Only the tasks of this scheduler count, because this order only
  * divides room among the scheduler's own work. The masters decide between the scheduler and other
@@ -64,11 +66,11 @@ const TURNS_FROM = 2 ** 50
  */
 export class Shares {
   readonly #facts: ShareFacts
-  readonly #used = new Map<string, Amounts>()
-  readonly #shares = new Map<string, number>()
+  readonly #used = new Map<Key, Amounts>()
+  readonly #shares = new Map<Key, number>()
   readonly #total: Amounts
   /** By key: the number of the last *turn*, a call of `add`, in which the key got room. */
-  readonly #turns = new Map<string, number>()
+  readonly #turns = new Map<Key, number>()
   #turn = TURNS_FROM
 
   constructor(facts: ShareFacts) {
@@ -98,10 +100,6 @@ export class Shares {
     return this.#of(role)
   }
 
-  usedBy(role: string): Amounts {
-    return this.#used.get(role) ?? noAmounts()
-  }
-
   /** Sorts the waiters in place, the first in line first. */
   sort(waiters: Waiter[]): Waiter[] {
     if (waiters.length < 2) return waiters
@@ -111,7 +109,7 @@ export class Shares {
     const places = new Map(roles.map((role, index) => [role, index]))
     const served = new Map<Workload, number>()
     for (const { workload, wait } of waiters) {
-      const lastMs = this.#turns.get(workloadKey(workload)) ?? wait.servedMs ?? -1
+      const lastMs = this.#turns.get(workload) ?? wait.servedMs ?? -1
       served.set(workload, Math.max(served.get(workload) ?? -1, lastMs))
     }
     // Between jobs with equal shares, the job that was served longer ago goes first. Example: an
@@ -141,9 +139,9 @@ export class Shares {
   }
 
   /** Adds the tasks to every key that they count in, and returns those keys. */
-  #count(workload: Workload, amounts: SomeAmounts, tasks: number): string[] {
+  #count(workload: Workload, amounts: SomeAmounts, tasks: number): Key[] {
     const role = rolesOfName(this.#facts.roles, workload.document.name).main
-    const keys = [...levelsOf(role), ownerKey(role, workload), workloadKey(workload)]
+    const keys = [...levelsOf(role), ownerKey(role, workload), workload]
     for (const key of keys) {
       const used = addAmounts(this.#used.get(key) ?? noAmounts(), amounts, tasks)
       this.#used.set(key, used)
@@ -161,8 +159,7 @@ export class Shares {
     return (
       (a.document.owner === b.document.owner
         ? 0
-        : this.#of(ownerKey(role, a)) - this.#of(ownerKey(role, b))) ||
-      this.#of(workloadKey(a)) - this.#of(workloadKey(b))
+        : this.#of(ownerKey(role, a)) - this.#of(ownerKey(role, b))) || this.#of(a) - this.#of(b)
     )
   }
 
@@ -177,7 +174,7 @@ export class Shares {
   }
 
   /** The dominant share of a key. The value is cached until the key gets a task. */
-  #of(key: string): number {
+  #of(key: Key): number {
     const known = this.#shares.get(key)
     if (known !== undefined) return known
     const used = this.#used.get(key) ?? noAmounts()
@@ -205,11 +202,7 @@ function partingLevels(a: string, b: string): [string, string] {
   return [left[level] ?? '', right[level] ?? '']
 }
 
-// A role contains no space, so the keys of owners and workloads cannot collide with a role.
+// A role contains no space, so the key of an owner cannot collide with a role.
 function ownerKey(role: string, { document }: Workload): string {
   return `${role} ${document.owner ?? ''}`
-}
-
-function workloadKey({ record }: Workload): string {
-  return ` ${record}`
 }

@@ -3,7 +3,6 @@ import { GetMetrics } from '../../../../protocol/operator/index.ts'
 import { readList } from '../../core/requests.ts'
 import { rolesOfName } from '../../core/roles.ts'
 import { explainQuota } from '../../placement/failures.ts'
-import { Shares } from '../../placement/queue/shares.ts'
 import type { PlacementState } from '../../placement/state.ts'
 import { OUTDATED_MS } from '../../placement/survey.ts'
 
@@ -38,6 +37,5 @@ function isInQueue(state: PlacementState, isOther: (role: string) => boolean): b
   surveyor.keepFresh()
   // Until then the quotas are unknown.
   if (!surveyor.isFresh(OUTDATED_MS)) return false
-  const shares = new Shares(state)
-  return groups.some((group) => explainQuota(state, group, shares) === undefined)
+  return groups.some((group) => explainQuota(state, group) === undefined)
 }
