@@ -24,7 +24,7 @@ import type { Wait, Waiter } from '../waiter.ts'
 import { Accounts, onlyAgentOf } from './accounts.ts'
 import { Claims } from './claims.ts'
 import type { Decision, DecisionInput, QueueEntry, Want } from './model.ts'
-import { demotedBy, inOrder, LAST_POSITION } from './order.ts'
+import { demotedBy, hasFixedOrder, inOrder, LAST_POSITION } from './order.ts'
 import { Reservations } from './reservations.ts'
 import { Shares } from './shares.ts'
 
@@ -132,6 +132,7 @@ class Decider implements Gate {
       inOrder(waiters, this.#shares, this.#entries).reverse()
     let line = sorted(this.#input.waiters)
     let isIncomplete = false
+    let isOrderFixed = false
     while (line.length > 0 && this.#starts < STARTS_MAX) {
       const waiter = line.pop() as Waiter
       const { group, isLasting } = waiter
@@ -149,9 +150,11 @@ class Decider implements Gate {
       // `group.waiting` counts more, another decision must follow.
       isIncomplete ||= isDone && !this.#claimed.has(waiter) && (group.waiting ?? 0) > served
       if (served === before || isLasting) continue
+      if (isOrderFixed && line.at(-1) !== waiter) continue
       for (const { wait } of demotedBy(waiter, line, this.#entries))
         this.#update(wait, { position: LAST_POSITION })
       line = sorted(line.reverse())
+      isOrderFixed = hasFixedOrder(line, this.#entries)
     }
     for (const [position, { wait }] of [...this.#finished, ...line.toReversed()].entries())
       this.#update(wait, { position })

@@ -81,3 +81,21 @@ export function demotedBy(
       line.some((job) => isAbove(job, each)),
   )
 }
+
+/**
+ * Whether the start of one waiter leaves the order of the others as it is. That holds for different
+ * jobs of one owner and role, of which none reserves. Thousands of them then need only one sort.
+ */
+export function hasFixedOrder(
+  line: readonly Waiter[],
+  entries: ReadonlyMap<Wait, QueueEntry>,
+): boolean {
+  const [first] = line
+  const isLikeFirst = ({ role, workload, wait }: Waiter) =>
+    role === first?.role &&
+    workload.document.owner === first.workload.document.owner &&
+    entries.get(wait)?.reserving === undefined
+  return (
+    line.every(isLikeFirst) && new Set(line.map(({ workload }) => workload)).size === line.length
+  )
+}
