@@ -231,20 +231,22 @@ export function mapOf<T>(
 /** A table with these fields. Their names may contain `-` instead of `_`. */
 export function table<F extends Fields>(fields: F): Field<Values<F>> {
   const names = Object.keys(fields)
+  const all = Object.entries(fields)
   return {
     fields,
     read(value) {
       if (!isTable(value)) return mustBe('a table', value)
       const errors: FieldError[] = []
-      const given = new Map<string, readonly [written: string, value: unknown]>()
-      for (const [written, each] of Object.entries(value)) {
-        const name = written.replaceAll('-', '_')
-        if (Object.hasOwn(fields, name)) given.set(name, [written, each])
+      const spellings = new Map<string, string>()
+      for (const written of Object.keys(value)) {
+        const name = Object.hasOwn(fields, written) ? written : written.replaceAll('-', '_')
+        if (Object.hasOwn(fields, name)) spellings.set(name, written)
         else errors.push({ path: [written], problem: unknownField(name, names) })
       }
       const values: Record<string, unknown> = {}
-      for (const [name, field] of Object.entries(fields)) {
-        const [written, each] = given.get(name) ?? [name, undefined]
+      for (const [name, field] of all) {
+        const written = spellings.get(name)
+        const each = written === undefined ? undefined : value[written]
         // An empty value in YAML counts as missing.
         if (each === undefined || plainValue(each) === null) {
           if (field.standard === undefined) errors.push({ path: [name], problem: 'is missing' })
@@ -252,7 +254,7 @@ export function table<F extends Fields>(fields: F): Field<Values<F>> {
           continue
         }
         const read = readAs(field, each)
-        if (!read.ok) errors.push(...below(written, read.error))
+        if (!read.ok) errors.push(...below(written ?? name, read.error))
         else if (read.value !== undefined) values[name] = read.value
       }
       return errors.length > 0 ? err(errors) : ok(values as Values<F>)

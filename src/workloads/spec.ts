@@ -48,6 +48,7 @@ export interface WorkloadDocuments {
 }
 
 const role = optional(text(ROLE_TAKES, ROLE))
+const onlyRole = table({ role })
 
 /** Documents by name. Each may have a `role`, which is not a part of it but of its name. */
 function named<T>(document: Field<T>) {
@@ -55,7 +56,7 @@ function named<T>(document: Field<T>) {
     read(value) {
       if (!isTable(value)) return mustBe('a table', value)
       const { role: given, ...rest } = value
-      const own = table({ role }).read({ role: given })
+      const own = onlyRole.read({ role: given })
       const read = document.read(rest)
       if (own.ok && read.ok) return ok({ role: own.value.role, document: read.value })
       return err([own, read].flatMap((each) => (each.ok ? [] : each.error)))
