@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { qualifyName, roleOfName } from '../../protocol/work/names.ts'
+import { mapAtOnce, schedulerCallsAtOnce } from '../cluster/at-once.ts'
 import { type OutputFormat, renderJson } from '../terminal/listing.ts'
 import type { Field } from '../workloads/fields.ts'
 import { type Dependency, renameDependency } from '../workloads/lifecycle.ts'
@@ -16,6 +17,15 @@ export type Document = Readonly<Record<string, unknown>>
 
 export const aboutExport =
   'Prints TOML, or JSON with -o json, without the fields that have their default. Without names, it prints all.'
+
+/** By name, in the same order. */
+export async function readDocuments(
+  names: readonly string[],
+  read: (name: string) => Promise<Document>,
+): Promise<Map<string, Document>> {
+  const entryOf = async (name: string) => [name, await read(name)] as const
+  return new Map(await mapAtOnce(names, schedulerCallsAtOnce, entryOf))
+}
 
 /** @param documents by full name, as the scheduler gives them */
 export function renderDocuments(
@@ -60,8 +70,18 @@ const withDefaults = ['health', 'place', 'route', 'scale', 'update']
 
 /** Leaves out each field without which the document means the same. */
 function withoutDefaults(field: Field<unknown>, document: Document): Document {
-  const meaning = (each: Document) => JSON.parse(JSON.stringify(field.read(each)))
-  const whole = field.read(document).ok ? meaning(document) : undefined
+  const read = field.read(document)
+  if (!read.ok) return document
+  const whole = JSON.stringify(read)
+  const meansTheSame = (each: Document) => {
+    const other = field.read(each)
+    // Equal texts are the usual case, but the order of keys does not matter.
+    const text = other.ok ? JSON.stringify(other) : undefined
+    return (
+      text === whole ||
+      (text?.length === whole.length && isDeepStrictEqual(JSON.parse(text), JSON.parse(whole)))
+    )
+  }
   const paths = Object.entries(document).flatMap(([name, value]) => [
     [name],
     ...(withDefaults.includes(name) && isTable(value) ? Object.keys(value) : []).map((key) => [
@@ -74,10 +94,26 @@ function withoutDefaults(field: Field<unknown>, document: Document): Document {
     for (const path of [...Object.keys(task).map((key) => [key]), ...checks])
       paths.push([kind, name, ...path])
   }
-  return paths.reduce((kept, path) => {
+  // Each try reads the whole document. Most fields have their declared default, so try those at once.
+  const { usual = [], others = [] } = Object.groupBy(paths, (path) =>
+    hasStandardValue(field, document, path) ? 'usual' : 'others',
+  )
+  const short = usual.reduce(without, document)
+  const [first, left] = meansTheSame(short) ? [short, others] : [document, paths]
+  return left.reduce((kept, path) => {
     const shorter = without(kept, path)
-    return isDeepStrictEqual(meaning(shorter), whole) ? shorter : kept
-  }, document)
+    return meansTheSame(shorter) ? shorter : kept
+  }, first)
+}
+
+function hasStandardValue(
+  field: Field<unknown> | undefined,
+  value: unknown,
+  [name, ...below]: readonly string[],
+): boolean {
+  if (name === undefined)
+    return field?.standard !== undefined && isDeepStrictEqual(value, field.standard.value)
+  return isTable(value) && hasStandardValue(field?.fields?.[name], value[name], below)
 }
 
 function without(table: Document, [name = '', ...below]: readonly string[]): Document {

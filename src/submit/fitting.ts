@@ -17,38 +17,60 @@ import { obstacleText } from './tasks/feasibility.ts'
 
 type Agents = readonly AgentDescription[]
 
-/** What is too much for any active agent, however idle it is. */
-export function findUnplaceable(
-  document: ServiceDocument | JobDocument,
-  all: Agents,
-): string | undefined {
-  const agents = all.filter(({ active }) => active)
-  if (agents.length === 0) return undefined
-  const features = featuresOf(document)
-  const missing = new Set(agents.map(({ agent_info }) => missingFeature(agent_info, features)))
-  if (!missing.has(undefined)) return `fits on no agent: needs ${[...missing].join('; ')}`
-  for (const name of ['cpus', 'mem', 'disk', 'gpus'] as const) {
-    const wanted = (launchAmounts(document)[name] ?? 0) * 1000
-    const most = Math.max(
-      ...agents.map(({ total_resources }) => amountsOf(total_resources).get(name) ?? 0),
+/** What the active agents could run if they were idle. It reads them once for all documents. */
+export class Capacity {
+  readonly #agents: Agents
+  /** One agent for each different list of features. */
+  readonly #kinds: Agents
+  /** The most that one agent has of each resource, in thousandths. */
+  readonly #most = new Map<string, number>()
+  /** By `NAME=PATTERN`, or by the number of a port. */
+  readonly #isOffered = new Map<string | number, boolean>()
+
+  constructor(all: Agents) {
+    this.#agents = all.filter(({ active }) => active)
+    const featuresText = ({ agent_info }: AgentDescription) => JSON.stringify(agent_info.features)
+    this.#kinds = [...new Map(this.#agents.map((agent) => [featuresText(agent), agent])).values()]
+    for (const { total_resources } of this.#agents)
+      for (const [name, millis] of amountsOf(total_resources))
+        this.#most.set(name, Math.max(millis, this.#most.get(name) ?? 0))
+  }
+
+  /** What is too much for any of them. */
+  findUnplaceable(document: ServiceDocument | JobDocument): string | undefined {
+    if (this.#agents.length === 0) return undefined
+    const features = featuresOf(document)
+    const missing = new Set(
+      this.#kinds.map(({ agent_info }) => missingFeature(agent_info, features)),
     )
-    if (wanted > most) {
-      const text = (millis: number) => amountText(name, millis)
-      return `fits on no agent: wants ${text(wanted)} of ${name}, and none has more than ${text(most)}`
+    if (!missing.has(undefined)) return `fits on no agent: needs ${[...missing].join('; ')}`
+    for (const name of ['cpus', 'mem', 'disk', 'gpus'] as const) {
+      const wanted = (launchAmounts(document)[name] ?? 0) * 1000
+      const most = this.#most.get(name) ?? 0
+      if (wanted > most) {
+        const text = (millis: number) => amountText(name, millis)
+        return `fits on no agent: wants ${text(wanted)} of ${name}, and none has more than ${text(most)}`
+      }
     }
+    for (const [name, wanted] of Object.entries(document.place.on)) {
+      const isThere = (agent: AgentDescription) =>
+        matches(wanted, attributeOf(agent.agent_info, name))
+      if (!this.#some(`${name}=${wanted}`, isThere))
+        return `fits on no agent: none has the ${name} ${wanted}`
+    }
+    const port = Object.values(hostPorts(document.ports)).find(
+      (number) =>
+        number > 0 &&
+        !this.#some(number, (agent) => inRanges(portRanges(agent.total_resources), number)),
+    )
+    return port === undefined
+      ? undefined
+      : `fits on no agent: wants port ${port}, which none of them offers; see --resources in "meseta start agent --help"`
   }
-  for (const [name, wanted] of Object.entries(document.place.on)) {
-    const isThere = (agent: AgentDescription) =>
-      matches(wanted, attributeOf(agent.agent_info, name))
-    if (!agents.some(isThere)) return `fits on no agent: none has the ${name} ${wanted}`
+
+  #some(key: string | number, offers: (agent: AgentDescription) => boolean): boolean {
+    return this.#isOffered.getOrInsertComputed(key, () => this.#agents.some(offers))
   }
-  const port = Object.values(hostPorts(document.ports)).find(
-    (number) =>
-      number > 0 && !agents.some((agent) => inRanges(portRanges(agent.total_resources), number)),
-  )
-  return port === undefined
-    ? undefined
-    : `fits on no agent: wants port ${port}, which none of them offers; see --resources in "meseta start agent --help"`
 }
 
 export interface RoleDemand {

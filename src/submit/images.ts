@@ -6,7 +6,7 @@ import {
   ReadImage,
   RestartService,
 } from '../../protocol/work/index.ts'
-import { qualifyName, shortName } from '../../protocol/work/names.ts'
+import { qualifyName } from '../../protocol/work/names.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreRefusal } from '../cluster/refusals.ts'
 import { imageSource } from '../containers/images/index.ts'
@@ -14,7 +14,7 @@ import type { AnsweredChange } from '../workloads/changes.ts'
 import { dueImages, imagesOf, isInSandbox, SANDBOX_FIELDS } from '../workloads/images.ts'
 import type { WorkloadDocuments } from '../workloads/spec.ts'
 import { advisedName, callScheduler, describeService, listVersions } from './client.ts'
-import { exactName } from './planning.ts'
+import { documentNamed, exactName } from './planning.ts'
 
 /** @param images default: all whose `pull_policy` is not `never` */
 export async function newestImages(client: ClusterClient, name: string, images?: string[]) {
@@ -161,10 +161,7 @@ function isTag(image: string): boolean {
 }
 
 export function documentOf(services: WorkloadDocuments['service'], { name }: AnsweredChange) {
-  return (
-    services[name] ??
-    Object.entries(services).find(([key]) => shortName(key) === shortName(name))?.[1]
-  )
+  return documentNamed(services, name)
 }
 
 /** As Docker shortens it. */

@@ -5,6 +5,7 @@ import type { AgentState } from '../../protocol/v1/state.ts'
 import type { WorkChange } from '../../protocol/work/index.ts'
 import { qualifyName, roleOfName, shortName } from '../../protocol/work/names.ts'
 import { visibleAgents } from '../cluster/agents.ts'
+import { mapAtOnce, schedulerCallsAtOnce } from '../cluster/at-once.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreRefusal } from '../cluster/refusals.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
@@ -22,15 +23,9 @@ import { usesStorage } from '../workloads/storage.ts'
 import { tomlKey, tomlValue } from '../workloads/toml-text.ts'
 import { advisedName, describeJob, describeService, listInstances, roleOf } from './client.ts'
 import { type FileChange, renderFileChange, withFileChanges } from './file-changes.ts'
-import {
-  findNoRoom,
-  findUnplaceable,
-  outageWarning,
-  quotaWarning,
-  type RoleDemand,
-} from './fitting.ts'
+import { Capacity, findNoRoom, outageWarning, quotaWarning, type RoleDemand } from './fitting.ts'
 import type { PackedWork } from './local-files.ts'
-import { namesWarning } from './service-names.ts'
+import { namesWarnings } from './service-names.ts'
 
 export interface PlannedChange extends AnsweredChange {
   readonly differences?: readonly FieldChange[]
@@ -55,12 +50,13 @@ export async function explainChanges(
   local?: PackedWork['files'],
 ): Promise<PlannedChange[]> {
   const agents = await visibleAgents(client)
-  const explained: PlannedChange[] = []
-  for (const change of changes) {
+  const capacity = new Capacity(agents)
+  const namesWarning = namesWarnings(agents)
+  return mapAtOnce(changes, schedulerCallsAtOnce, async (change) => {
     const { kind, name, fields } = change
     const document = documentFor(documents, change)
     const present = fields.length > 0 ? await presentDocument(client, change) : undefined
-    const excess = findUnplaceable(document, agents)
+    const excess = capacity.findUnplaceable(document)
     const isRolling = kind === 'service' && change.change === 'replace'
     const wanted = { ...document, count: document.count ?? present?.count }
     const warnings = [
@@ -71,7 +67,7 @@ export async function explainChanges(
         : undefined,
       noBreakWarning(document),
       kind === 'service' && change.change !== 'none'
-        ? namesWarning(document as ServiceDocument, agents)
+        ? namesWarning(document as ServiceDocument)
         : undefined,
       ...(change.warnings ?? []),
     ].filter((each) => each !== undefined)
@@ -84,13 +80,12 @@ export async function explainChanges(
       local === undefined
         ? changed
         : await withFileChanges(client, exactName(client, name), changed, sides, local)
-    explained.push({
+    return {
       ...change,
       ...(warnings.length > 0 && { warnings }),
       ...(differences.length > 0 && { differences }),
-    })
-  }
-  return explained
+    }
+  })
 }
 
 /** Warns of each service and job that exceeds the limit of its role. */
@@ -188,15 +183,26 @@ export async function noRoomFor(
   return findNoRoom(document, instances, agents, own)
 }
 
-/** The scheduler answers with full names, in which it may have filled in the role. */
+/** The scheduler answers with full names, in which it may have filled in or dropped the role. */
+export function documentNamed<T>(all: Readonly<Record<string, T>>, name: string): T | undefined {
+  const short = shortName(name)
+  const given =
+    [name, short].find((each) => Object.hasOwn(all, each)) ??
+    byShortName
+      .getOrInsertComputed(all, () => Map.groupBy(Object.keys(all), shortName))
+      .get(short)?.[0]
+  return given === undefined ? undefined : all[given]
+}
+
+const byShortName = new WeakMap<object, Map<string, string[]>>()
+
+/** With the names in its `after` as the scheduler has them. */
 export function documentFor(
   documents: Partial<WorkloadDocuments>,
   { kind, name }: WorkChange,
 ): ServiceDocument | JobDocument {
   const all = documents[kind] ?? {}
-  const names = Object.keys(all).filter((each) => shortName(each) === shortName(name))
-  const given = [name, shortName(name)].find((each) => names.includes(each)) ?? names[0] ?? name
-  const own = { service: {}, job: {}, [kind]: { [name]: all[given] } }
+  const own = { service: {}, job: {}, [kind]: { [name]: documentNamed<unknown>(all, name) } }
   return renamed(own, (each) => each)[kind][name] as ServiceDocument | JobDocument
 }
 

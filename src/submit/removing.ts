@@ -5,6 +5,7 @@ import { RemoveJob, RemoveService } from '../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../protocol/work/names.ts'
 import { codeOf } from '../base/command-error.ts'
 import { poll, realTime } from '../base/time.ts'
+import { forEachAtOnce, mapAtOnce, schedulerCallsAtOnce } from '../cluster/at-once.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import type { Removal } from '../workloads/import/compose/application/removal.ts'
@@ -34,23 +35,29 @@ export async function remove(
     terminal.out(`${what} is removed\n`)
     count++
   }
-  for (const name of names.jobs)
-    await attempt(`job ${name}`, callScheduler(client, RemoveJob, { remove_job: { name } }))
+  await forEachAtOnce(names.jobs, schedulerCallsAtOnce, (name) =>
+    attempt(`job ${name}`, callScheduler(client, RemoveJob, { remove_job: { name } })),
+  )
   let left = await presentServices(client, names.services)
   while (left.length > 0) {
     // A program should end before its database does.
-    const unused = left.filter(
-      ({ fullName }) => !left.some(({ after }) => after.includes(fullName)),
-    )
+    const used = new Set(left.flatMap(({ after }) => after))
+    const unused = left.filter(({ fullName }) => !used.has(fullName))
     const next = unused.length > 0 ? unused : left
-    const tasks = await Promise.all(next.map(({ name }) => tasksOf(client, name)))
-    for (const { name, fullName } of next)
-      await attempt(
+    const tasks = await mapAtOnce(next, schedulerCallsAtOnce, ({ name }) => tasksOf(client, name))
+    await forEachAtOnce(next, schedulerCallsAtOnce, ({ name, fullName }) =>
+      attempt(
         `service ${fullName}`,
         callScheduler(client, RemoveService, { remove_service: { name } }),
-      )
-    await awaitEnd(client, tasks.flat(), Math.max(...next.map(({ grace }) => grace)), terminal)
-    left = left.filter((each) => !next.includes(each))
+      ),
+    )
+    await awaitEnd(
+      client,
+      new Set(tasks.flat()),
+      Math.max(...next.map(({ grace }) => grace)),
+      terminal,
+    )
+    left = next === left ? [] : left.filter(({ fullName }) => used.has(fullName))
   }
   for (const name of names.secrets) {
     await attempt(`secret ${name}`, removeSecret(client, name)).catch((error) => {
@@ -62,8 +69,8 @@ export async function remove(
 }
 
 async function presentServices(client: ClusterClient, names: readonly string[]) {
-  const answers = await Promise.all(
-    names.map((name) => unlessMissing(describeService(client, name))),
+  const answers = await mapAtOnce(names, schedulerCallsAtOnce, (name) =>
+    unlessMissing(describeService(client, name)),
   )
   return answers.flatMap((answer, index) => {
     if (answer === undefined) return []
@@ -85,16 +92,16 @@ const PATIENCE = 60
 
 async function awaitEnd(
   client: ClusterClient,
-  ids: readonly string[],
+  ids: ReadonlySet<string>,
   grace: number,
   terminal: Terminal,
 ) {
-  if (ids.length === 0) return
+  if (ids.size === 0) return
   const until = (running: readonly string[]) => running.length === 0
   const schedule = { everyMs: LOOK_MS, forMs: (grace + PATIENCE) * 1000, until }
   const running = await poll(realTime, schedule, async () => {
     const { tasks } = (await client.master(GetTasks)).get_tasks
-    return tasks.map(({ task_id }) => task_id.value).filter((id) => ids.includes(id))
+    return tasks.map(({ task_id }) => task_id.value).filter((id) => ids.has(id))
   })
   if (running.length > 0) terminal.note(`warning: still running: ${running.join(', ')}`)
 }
@@ -132,7 +139,7 @@ export async function servicesToWipe(
   { services, mayWipe = () => true }: Removal,
   terminal: Terminal,
 ) {
-  const homes = await Promise.all(services.map((name) => homesOf(client, name)))
+  const homes = await mapAtOnce(services, schedulerCallsAtOnce, (name) => homesOf(client, name))
   return services.filter((name, index) => {
     const own = homes[index]!
     if (own.every((home) => mayWipe(name, home))) return own.length > 0

@@ -42,12 +42,14 @@ function lackingAgents(agents: Agents, reasonOf: typeof lackOf): string | undefi
 }
 
 /** For a plan. Operators who have switched names off need no reminder. */
-export function namesWarning(document: Named, agents: Agents): string | undefined {
-  if (namedPorts(document).length === 0 && !document.all_ports) return undefined
+export function namesWarnings(agents: Agents): (document: Named) => string | undefined {
   const lacking = lackingAgents(agents, (agent) =>
     namesOf(agent)?.switched_off ? undefined : lackOf(agent),
   )
-  return lacking && `cannot be reached by name from tasks on ${lacking}`
+  return (document) => {
+    if (namedPorts(document).length === 0 && !document.all_ports) return undefined
+    return lacking && `cannot be reached by name from tasks on ${lacking}`
+  }
 }
 
 /** For `service info`. None if the service has no port that is reached by name. */

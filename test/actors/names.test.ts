@@ -3,7 +3,7 @@ import { followNames } from '../../actors/names/following.ts'
 import { assignAddresses } from '../../actors/scheduler/names/addresses.ts'
 import { decode } from '../../protocol/codec.ts'
 import { keyOfEntry } from '../../protocol/names.ts'
-import { namesWarning } from '../../src/submit/service-names.ts'
+import { namesWarnings } from '../../src/submit/service-names.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
 
@@ -172,10 +172,10 @@ pure('a plan names the agents without names, unless an operator has switched the
     agent('h3', { name: 'names', missing: 'start it with --names', switched_off: true }),
   ]
   assert.is(
-    namesWarning({ ports: { sql: { to: 5432 } } }, agents),
+    namesWarnings(agents)({ ports: { sql: { to: 5432 } } }),
     'cannot be reached by name from tasks on h2 (it does not run as root)',
   )
-  assert.is(namesWarning({ ports: { any: 0 } }, agents), undefined)
+  assert.is(namesWarnings(agents)({ ports: { any: 0 } }), undefined)
 })
 
 pure.run()

@@ -1,7 +1,7 @@
 /** What a plan says of services and jobs that can run nowhere. */
 
 import { parseResources } from '../../../src/resources/index.ts'
-import { findNoRoom, findUnplaceable, outageWarning } from '../../../src/submit/fitting.ts'
+import { Capacity, findNoRoom, outageWarning } from '../../../src/submit/fitting.ts'
 import { work } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -18,7 +18,7 @@ function fault(given: object): string | undefined {
   const read = work.read({ service: { web: { command: 'x', ...given } } })
   if (!read.ok) throw new Error(JSON.stringify(read.error))
   const agents = [agent('cpus:4;mem:1024;ports:[31000-31009]'), agent('cpus:1;mem:4096')]
-  return findUnplaceable(read.value.service.web, agents)
+  return new Capacity(agents).findUnplaceable(read.value.service.web)
 }
 
 test('the largest agent decides, and the ports that agents offer', () => {
@@ -39,10 +39,10 @@ test('a feature that no agent has is named, with what the agents lack for it', (
   const unable = { ...able, agent_info: { hostname: 'b', features } }
   const { value } = work.read({ job: { a: { command: 'x', net: 'none' } } })
   assert.is(
-    findUnplaceable(value.job.a, [unable]),
+    new Capacity([unable]).findUnplaceable(value.job.a),
     'fits on no agent: needs separate networks: it does not run as root',
   )
-  assert.is(findUnplaceable(value.job.a, [unable, able]), undefined)
+  assert.is(new Capacity([unable, able]).findUnplaceable(value.job.a), undefined)
 })
 
 test('an update that fits nowhere warns if it stops an old instance first', () => {
@@ -55,7 +55,7 @@ test('an update that fits nowhere warns if it stops an old instance first', () =
 
 test('a cluster without agents says nothing about what will fit', () => {
   const read = work.read({ job: { a: { command: 'x', cpus: 500 } } })
-  assert.is(read.ok && findUnplaceable(read.value.job.a, []), undefined)
+  assert.is(read.ok && new Capacity([]).findUnplaceable(read.value.job.a), undefined)
 })
 
 test('an update that has no room beside the old instance, and may not end it, is named', () => {

@@ -1,6 +1,6 @@
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { describeJob, roleSetting } from '../../../submit/client.ts'
-import { aboutExport, type Document, renderDocuments } from '../../../submit/exporting.ts'
+import { aboutExport, readDocuments, renderDocuments } from '../../../submit/exporting.ts'
 import { resolveWorkloads } from '../../../submit/names.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 
@@ -14,9 +14,10 @@ export const jobExport = clusterCommand({
   ],
   shared: { ...roleSetting, ...outputSettings },
   async run({ options, operands, client, terminal }) {
-    const documents = new Map<string, Document>()
-    for (const name of await resolveWorkloads(client, 'job', operands))
-      documents.set(name, (await describeJob(client, name)).document)
+    const documents = await readDocuments(
+      await resolveWorkloads(client, 'job', operands),
+      async (name) => (await describeJob(client, name)).document,
+    )
     terminal.out(renderDocuments('job', documents, options.output))
   },
 })

@@ -4,7 +4,12 @@ import { notFound } from '../../../cluster/ids.ts'
 import * as option from '../../../settings/option.ts'
 import { outputSettings } from '../../../settings/shared-settings.ts'
 import { describeService, listVersions, roleSetting } from '../../../submit/client.ts'
-import { aboutExport, type Document, renderDocuments } from '../../../submit/exporting.ts'
+import {
+  aboutExport,
+  type Document,
+  readDocuments,
+  renderDocuments,
+} from '../../../submit/exporting.ts'
 import { resolveWorkloads } from '../../../submit/names.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
 
@@ -26,9 +31,8 @@ export const serviceExport = clusterCommand({
   },
   async run({ options: { at, output }, operands, client, terminal }) {
     if (at > 0 && operands.length !== 1) throw usage('--at needs the name of one service')
-    const documents = new Map<string, Document>()
-    for (const name of await resolveWorkloads(client, 'service', operands))
-      documents.set(name, await serviceDocument(client, name, at))
+    const names = await resolveWorkloads(client, 'service', operands)
+    const documents = await readDocuments(names, (name) => serviceDocument(client, name, at))
     terminal.out(renderDocuments('service', documents, output))
   },
 })
