@@ -11,9 +11,19 @@ import {
 import { CommandError } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { type Caution, confirmMatch, notFound, resolveId } from '../cluster/ids.ts'
+import { ignoreCodes } from '../cluster/refusals.ts'
 import { visibleTeams } from '../cluster/teams.ts'
 import { isWithin } from '../security/acl/index.ts'
-import { callScheduler, inAllRoles, listJobs, listServices, roleOf } from './client.ts'
+import { FULL_NAME } from '../workloads/task-spec.ts'
+import {
+  callScheduler,
+  describeJob,
+  describeService,
+  inAllRoles,
+  listJobs,
+  listServices,
+  roleOf,
+} from './client.ts'
 import { exactName } from './planning.ts'
 
 type Kind = 'service' | 'job'
@@ -36,7 +46,7 @@ export async function resolveWorkload(
   caution?: Caution<{ readonly id: string }>,
   known?: KnownNames,
 ): Promise<string> {
-  return lookUp(client, kind, given, known ?? (await knownNames(client, kind)), caution)
+  return find(client, kind, given, known, caution)
 }
 
 /** The same without prefixes, for a command that stops or changes work. */
@@ -46,7 +56,35 @@ export async function exactWorkload(
   given: string,
   known?: KnownNames,
 ): Promise<string> {
-  return lookUp(client, kind, given, known ?? (await knownNames(client, kind)), 'exact')
+  return find(client, kind, given, known, 'exact')
+}
+
+/** A whole name needs no list of all services or jobs, which takes long in a large cluster. */
+async function find(
+  client: ClusterClient,
+  kind: Kind,
+  given: string,
+  known: KnownNames | undefined,
+  caution: Caution<{ readonly id: string }> | 'exact' | undefined,
+): Promise<string> {
+  const name = known === undefined ? await fullNameOf(client, kind, given) : undefined
+  return name ?? lookUp(client, kind, given, known ?? (await knownNames(client, kind)), caution)
+}
+
+/** Undefined if nothing has this very name, or only the list tells how to write it in later calls. */
+async function fullNameOf(
+  client: ClusterClient,
+  kind: Kind,
+  given: string,
+): Promise<string | undefined> {
+  if (!FULL_NAME.test(given)) return undefined
+  const found = await (kind === 'job'
+    ? describeJob(client, given)
+    : describeService(client, given)
+  ).catch(ignoreCodes('NOT_FOUND', 'DENIED'))
+  if (found === undefined) return undefined
+  const { name } = 'job' in found ? found.job : found.service
+  return roleOfName(name) !== undefined || name === given ? name : undefined
 }
 
 async function lookUp(
@@ -103,7 +141,10 @@ export async function resolveWorkloads(
   kind: Kind,
   given: readonly string[],
 ): Promise<string[]> {
-  if (given.length > 0) return Promise.all(given.map((each) => resolveWorkload(client, kind, each)))
+  if (given.length > 0) {
+    const known = given.length > 1 ? await knownNames(client, kind) : undefined
+    return Promise.all(given.map((each) => resolveWorkload(client, kind, each, undefined, known)))
+  }
   const all = await (kind === 'job' ? listJobs(client) : listServices(client))
   return all.map(({ name }) => exactName(client, name))
 }

@@ -1,0 +1,60 @@
+/** Work on one service or job must not take longer with each further one in the cluster. */
+import { Followers } from '../../actors/scheduler/jobs/followers.ts'
+import { CommandError } from '../../src/base/command-error.ts'
+import { resolveWorkload } from '../../src/submit/names.ts'
+import { assert, suite } from '../support/suite.ts'
+import { WorkWorld } from '../support/work-world.ts'
+
+const test = suite('many services and jobs')
+
+function clientOf(w: WorkWorld, role = '') {
+  const sent: string[] = []
+  const send = async (call) => {
+    sent.push(call.type)
+    const answer = await w.call(call)
+    if (answer.error) throw new CommandError(answer.error.code, answer.error.message)
+    return answer
+  }
+  return { client: { role, subjects: {}, scheduler: { send } }, sent }
+}
+
+test('a whole name is found without a list of all, and a prefix with one', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const job = { command: 'true' }
+  await w.apply({ job: { sum: job, summary: job, 'lab/sum': job } })
+  const find = async (given: string, role?: string) => {
+    const { client, sent } = clientOf(w, role)
+    return [await resolveWorkload(client, 'job', given), sent.includes('GET_JOBS')]
+  }
+  assert.equal(await find('sum'), ['sum', false])
+  assert.equal(await find('lab/sum'), ['lab/sum', false])
+  assert.equal(await find('sum', 'lab'), ['lab/sum', false])
+  assert.equal(await find('summ'), ['summary', true])
+  assert.equal(await find('job/sum'), ['sum', true])
+  assert.equal(await find('*/sum', 'lab'), ['*/sum', true])
+  await w.stop()
+})
+
+test('among many jobs, evaluations pause, but runs start and their children follow', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const idle = Array.from({ length: 400 }, (_, index) => [`idle-${index}`, { command: 'true' }])
+  const chain = { parent: { command: 'true' }, child: { command: 'true', after: 'parent' } }
+  await w.apply({ job: { ...Object.fromEntries(idle), ...chain } })
+  await w.call({ type: 'START_JOB', start_job: { name: 'parent' } })
+  const child = async () => (await w.call({ type: 'GET_JOB', get_job: { name: 'child' } })).get_job
+  await w.until(async () => (await child()).runs[0]?.state === 'finished', 5000)
+  assert.is((await child()).runs[0].cause, 'after parent 1')
+  await w.stop()
+})
+
+test('a job follows only the parents that it had last', () => {
+  const followers = new Followers()
+  followers.set('job/c', ['a', 'b', 'a'])
+  followers.set('job/d', ['a'])
+  followers.set('job/c', ['b'])
+  assert.equal([[...followers.of('a')], [...followers.of('b')]], [['job/d'], ['job/c']])
+  followers.set('job/c', [])
+  assert.equal([...followers.of('b')], [])
+})
+
+test.run()
