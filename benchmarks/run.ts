@@ -48,12 +48,12 @@ const benchmarks = [
   'entity-reads',
   'entity-outage',
   'entity-overload',
+  'frozen-disk',
   'tracing',
   'log',
-  'commands',
+  'responsiveness',
   'idle',
   'security',
-  'pages',
   'sharing',
 ]
 /** It installs engines and takes long, so it runs only if it is named. */
@@ -62,17 +62,7 @@ const onRequest = 'sharing'
 const ownOptions: Readonly<Record<string, { value?: string; names: readonly string[] }>> = {
   agents: {
     value: 'N',
-    names: [
-      'offers',
-      'gateway',
-      'sdk',
-      'sizes',
-      'scale',
-      'memory',
-      'pages',
-      'saturation',
-      'replay',
-    ],
+    names: ['offers', 'gateway', 'sdk', 'sizes', 'scale', 'memory', 'saturation', 'replay'],
   },
   busy: { value: 'N', names: ['failover'] },
   codecs: { names: ['launch'] },
@@ -97,13 +87,36 @@ const ownOptions: Readonly<Record<string, { value?: string; names: readonly stri
   part: { value: 'PART', names: ['actors', 'answers', 'failover', 'launch'] },
   profile: {
     value: 'DIR',
-    names: ['offers', 'launch', 'executors', 'gateway', 'proxy', 'arrays', 'entities'],
+    names: [
+      'offers',
+      'launch',
+      'executors',
+      'gateway',
+      'proxy',
+      'arrays',
+      'entities',
+      'responsiveness',
+    ],
   },
   repeats: {
     value: 'N',
-    names: ['gateway', 'gateway-tasks', 'python', 'executors', 'sharing', 'saturation', 'tracing'],
+    names: [
+      'gateway',
+      'gateway-tasks',
+      'python',
+      'executors',
+      'sharing',
+      'saturation',
+      'tracing',
+      'responsiveness',
+    ],
   },
+  rounds: { value: 'N', names: ['names'] },
+  rows: { value: 'PATTERN', names: ['responsiveness'] },
+  seconds: { value: 'N', names: ['names'] },
   seed: { value: 'N', names: ['replay'] },
+  services: { value: 'N', names: ['names'] },
+  sizes: { value: 'LIST', names: ['responsiveness'] },
   skip: { value: 'N', names: ['replay'] },
   small: { names: ['sharing'] },
   speedup: { value: 'N', names: ['replay'] },
@@ -173,7 +186,7 @@ async function main(): Promise<number> {
   process.stdout.write('\n')
   for (const { name, seconds, problem } of outcomes) {
     process.stdout.write(
-      `${problem === undefined ? 'ran   ' : 'failed'} ${name.padEnd(12)} ${seconds.toFixed(1)} s${problem ? `  ${problem}` : ''}\n`,
+      `${problem === undefined ? 'ran   ' : 'failed'} ${name.padEnd(15)} ${seconds.toFixed(1)} s${problem ? `  ${problem}` : ''}\n`,
     )
   }
   if (flags.json !== undefined) writeFileSync(flags.json, `${JSON.stringify(report(outcomes))}\n`)
