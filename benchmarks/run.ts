@@ -82,7 +82,7 @@ const ownOptions: Readonly<Record<string, { value?: string; names: readonly stri
   mesos: { value: 'PROGRAM', names: ['gateway', 'gateway-tasks'] },
   only: {
     value: 'PART',
-    names: ['entities', 'entity-reads', 'entity-outage', 'entity-overload', 'tracing'],
+    names: ['entities', 'entity-reads', 'entity-outage', 'entity-overload', 'tracing', 'log'],
   },
   part: { value: 'PART', names: ['actors', 'answers', 'failover', 'launch'] },
   profile: {
