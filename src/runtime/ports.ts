@@ -338,8 +338,9 @@ export interface Storage {
   /**
    * Opens the store at a path, or creates it. A damaged store is refused with CORRUPT, and left
    * unchanged. Some damage shows only when it is read, also as CORRUPT.
+   * @param options `isLog`: it may get many bytes under ascending keys, and may use more memory for that
    */
-  open(path: string): Promise<Store>
+  open(path: string, options?: { readonly isLog?: boolean }): Promise<Store>
   /**
    * Replaces a damaged store that nobody has open by a new one, and commits `begin` to it. Both
    * happen or neither, even in a crash. Returns the new path of the damaged store; the last three
