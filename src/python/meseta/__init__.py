@@ -1,4 +1,4 @@
-"""Write frameworks for Meseta. The manual's page docs/develop/python.md explains how."""
+"""Run functions on Meseta, and write frameworks. See pool.md and python.md in docs/develop."""
 
 from . import _interpreter  # noqa: F401
 from ._calls import TaskKilled
@@ -8,6 +8,7 @@ from ._files import TaskFileEntry, TaskFiles
 from ._messages import Document, MesetaError
 from ._needs import Need, Port, Volume
 from ._offers import Offer
+from ._pool import Pool
 from ._serve import ExecutorTask, serve_tasks
 from ._tasks import Status
 
@@ -19,6 +20,7 @@ __all__ = [
     "MesetaError",
     "Need",
     "Offer",
+    "Pool",
     "Port",
     "Scheduler",
     "Status",

@@ -13,7 +13,7 @@ log = logging.getLogger("meseta")
 
 
 class MesetaError(Exception):
-    """Why a framework cannot go on. Decide by `code`, because the wording may change."""
+    """Why a framework or a call has failed. Decide by `code`, because the wording may change."""
 
     def __init__(self, code: str, message: str) -> None:
         super().__init__(code, message)
