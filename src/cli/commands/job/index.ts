@@ -27,6 +27,7 @@ import { rmCommand, stopCommand } from './ending.ts'
 import { jobExport } from './export.ts'
 import { findJob } from './finding.ts'
 import { jobLogs } from './logs.ts'
+import { poolCommand } from './pool.ts'
 import { runCommand, startCommand } from './run.ts'
 import { Selection, selectSettings } from './selecting.ts'
 import { retryCommand, updateCommand } from './update.ts'
@@ -163,4 +164,5 @@ export const jobCommand = noun('job', 'Manage jobs, which run on a schedule or o
   pausing('resume', false, 'Resume the schedule of a job.', 'runs on schedule again'),
   stopCommand,
   rmCommand,
+  poolCommand,
 ])
