@@ -126,7 +126,8 @@ test.after(async () => {
 
 test("it has Meseta's version, and the pages show its tested examples", () => {
   assert.match(read('src/python/pyproject.toml'), `\nversion = "${version}"\n`)
-  const examples = ['hello', 'workers'].map((name) => read(`examples/${name}-framework.py`))
+  const names = ['hello-framework', 'workers-framework', 'pool']
+  const examples = names.map((name) => read(`examples/${name}.py`))
   const blocksOf = (page: string) => read(page).match(/(?<=^```python\n).*?(?=^```)/gms) ?? []
   for (const page of ['README.md', 'docs/develop/python.md']) {
     assert.ok(blocksOf(page).length > 0, page)
