@@ -125,7 +125,8 @@ async function openStore(
   found: (ensemble: Ensemble | undefined) => void,
 ): Promise<Readable> {
   const { path, node, configured } = args
-  const store = new ChecksummedStore(await storage.open(path), path, new PositionChecksums())
+  const opened = await storage.open(path, { isLog: true })
+  const store = new ChecksummedStore(opened, path, new PositionChecksums())
   try {
     const { node: owner, ensemble } = (await identityOf(store)) ?? {}
     found(ensemble)

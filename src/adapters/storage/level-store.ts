@@ -1,6 +1,7 @@
 /** The `Storage` and `Store` ports on LevelDB (`classic-level`), with group commit. */
 import { chmod, realpath, stat } from 'node:fs/promises'
 import type { ClassicLevel } from 'classic-level'
+import { mebibyte } from '../../base/bytes.ts'
 import { DiskError, type Storage, type Store, type StoreOperation } from '../../runtime/ports.ts'
 import { type CommitGroup, CommitQueue, reasonOf } from './commit-queue.ts'
 import { diskError, systemDisk } from './disk.ts'
@@ -10,6 +11,12 @@ import { Reclaimer } from './level-reclaimer.ts'
 
 /** How often an open store records how much of it is durable. */
 const noteMs = 1_000
+
+/**
+ * Four and eight times LevelDB's defaults. With those, large entries are written nearly four times, each in a block of
+ * its own, and appends wait for compactions. Compression stays on, because it costs little where it saves nothing.
+ */
+const logOptions = { writeBufferSize: 16 * mebibyte, blockSize: 32 * 1024 }
 
 type Level = ClassicLevel<string, Uint8Array>
 
@@ -21,7 +28,7 @@ const openPaths = new Set<string>()
 
 /** LevelDB databases, each in its own directory. */
 export const levelStorage: Storage = {
-  async open(path) {
+  async open(path, { isLog = false } = {}) {
     await makeDurableDirectory(systemDisk, path)
     try {
       await closeToOthers(path)
@@ -30,7 +37,7 @@ export const levelStorage: Storage = {
     } catch (error) {
       throw diskError(error, path)
     }
-    return openLevel(path)
+    return openLevel(path, isLog)
   },
   replace: (path, begin) =>
     replaceFiles(path, async (next) => {
@@ -53,13 +60,17 @@ async function closeToOthers(path: string): Promise<void> {
   })
 }
 
-async function openLevel(path: string): Promise<Store> {
+async function openLevel(path: string, isLog = false): Promise<Store> {
   // Loaded on demand, because most commands open no store.
   const { ClassicLevel } = await import('classic-level')
   const real = await realpath(path).catch(() => path)
   if (openPaths.has(real)) throw alreadyOpen(path)
   openPaths.add(real)
-  const level: Level = new ClassicLevel(path, { keyEncoding: 'utf8', valueEncoding: 'view' })
+  const level: Level = new ClassicLevel(path, {
+    keyEncoding: 'utf8',
+    valueEncoding: 'view',
+    ...(isLog && logOptions),
+  })
   try {
     await level.open()
   } catch (error) {
