@@ -1,12 +1,14 @@
 /**
  * The longest pause of entities on three nodes while the disk of one is frozen. Each node has a loop device for its
  * state and its log, and each is frozen in turn, so the writer's and both followers' are. It needs root.
+ * Old variables of the state are read meanwhile, as when entities are loaded. They are too many for its cache.
  *
  * node build/benchmarks/frozen-disk.js [--quick] [--json]
  *
  * BASELINE names the `dist/src/cli/main.js` of another release, which then runs the nodes.
  */
 import { spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +16,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { DescribeHost } from '../protocol/entities.ts'
-import { LocateState } from '../protocol/state.ts'
+import { FetchVariable, LocateState, StoreVariable } from '../protocol/state.ts'
 import { systemPorts } from '../src/adapters/index.ts'
 import { natsTransport } from '../src/adapters/nats/nats.ts'
 import { connectNotes, keepPutting, type Put } from '../src/bench/entities.ts'
@@ -34,7 +36,9 @@ const main = process.env.BASELINE ?? installedFile('src/cli/main')
 const module = join(main, '../../../actors/bench-entities/index.js')
 const names = ['a', 'b', 'c']
 const entities = 1000
-const [warmUpMs, frozenMs, thawedMs] = flags.quick ? [0, 1000, 500] : [5000, 8000, 3000]
+const old = { variables: flags.quick ? 50 : 1500, bytes: 50_000, together: 50, pauseMs: 20 }
+const patiently = { timeoutMs: 60_000 }
+const [warmUpMs, frozenMs, thawedMs] = flags.quick ? [0, 1000, 500] : [2000, 8000, 3000]
 
 interface Row {
   readonly disk_of: string
@@ -59,13 +63,14 @@ async function measure(): Promise<Row[]> {
   const notes = stack.adopt(await connectNotes(url), (each) => each.close())
 
   let longestMs = 0
-  const timed: Put = async (id, text) => {
+  const timed = async (request: Promise<unknown>): Promise<void> => {
     const beginMs = performance.now()
-    await notes.put(id, text)
+    await request
     longestMs = Math.max(longestMs, performance.now() - beginMs)
   }
+  const put: Put = (id, text) => timed(notes.put(id, text))
   const failure = Promise.withResolvers<never>()
-  const load = keepPutting(timed, { entities, bytes: 1024, in_flight: 16 }, failure.reject)
+  const load = keepPutting(put, { entities, bytes: 1024, in_flight: 16 }, failure.reject)
   stack.defer(() => void load.stop())
   /** The turns a second within the time. */
   const during = async (ms: number): Promise<number> => {
@@ -78,12 +83,27 @@ async function measure(): Promise<Row[]> {
     const describe = () => actors.ask(pid('entities', name), DescribeHost, {}).catch(() => {})
     while (!(await describe())?.active) await during(200)
   }
+  const state = pid('state', 'b')
+  const storeOld = (number: number) => {
+    const variable = { name: `old-${number}`, version: '', value: randomBytes(old.bytes) }
+    return actors.ask(state, StoreVariable, variable, patiently)
+  }
+  for (let first = 0; first < old.variables; first += old.together)
+    await Promise.all(Array.from({ length: old.together }, (_, index) => storeOld(first + index)))
+  const readOld: Put = async (number) => {
+    await timed(actors.ask(state, FetchVariable, { name: `old-${number}` }, patiently))
+    await pause(old.pauseMs)
+  }
+  const reads = { entities: old.variables, bytes: 0, in_flight: 1 }
+  const reading = keepPutting(readOld, reads, failure.reject)
+  stack.defer(() => void reading.stop())
   await during(warmUpMs)
 
   const rows: Row[] = []
   for (const [name, disk] of disks) {
     const { server } = await actors.ask(pid('state', name), LocateState, { confirms_server: true })
     const isWriter = server !== undefined && (server === name || server.endsWith(`@${name}`))
+    process.stderr.write(`freezing the disk of ${name}\n`)
     const usual = await during(thawedMs / 3)
     await disk.freeze()
     const rate = (await during(frozenMs)) / usual

@@ -19,7 +19,13 @@ export interface LoopDisk extends AsyncDisposable {
  * when its input ends, however this process ends. The kernel frees the device with its last user.
  */
 const owning = `trap '' HUP INT TERM PIPE
-trap 'mountpoint -q disk && fsfreeze --unfreeze disk 2>/dev/null; umount --lazy disk; rmdir disk; rm -f image; cd / && rmdir "$OLDPWD"' EXIT
+remove() {
+  mountpoint -q disk && fsfreeze --unfreeze disk 2>/dev/null
+  umount --lazy disk; rmdir disk; rm -f image; cd /
+  # This fails for as long as a process still uses the disk.
+  for _ in $(seq 100); do rmdir "$OLDPWD" 2>/dev/null && break; sleep 0.1; done
+}
+trap remove EXIT
 mkdir disk && truncate --size "$1" image && mkfs.ext4 -q image && mount -o loop image disk || exit
 echo mounted
 while read -r action; do fsfreeze "--$action" disk || exit; echo done; done`
