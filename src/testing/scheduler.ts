@@ -334,8 +334,8 @@ export class TestBooks {
       respond(ok({ get_owned_runs: { submissions: page.map(submissionOf), cursor: next, more } }))
     }
     this.#polls.add(answer)
-    cx.after(timer, wait_ms, () => answer(false))
-    answer()
+    if (wait_ms > 0) cx.after(timer, wait_ms, () => answer(false))
+    answer(wait_ms > 0)
   }
 
   /** Answers LIST_FILES and FOLLOW_FILE, as the agent of a failed task would. */

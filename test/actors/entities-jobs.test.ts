@@ -4,9 +4,11 @@ import { entity, fromJob } from '../../actors/entities/index.ts'
 import { DescribeHost } from '../../protocol/entities.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
+import { recordSpans } from '../support/spans.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('the jobs of entities')
+const recorder = recordSpans(test)
 
 const fit = ({ input }) => ({ command: 'python3 fit.py {}', each: input })
 const keep = (field) => assign({ [field]: ({ event }) => event[field] })
@@ -93,12 +95,11 @@ test('onError gets the cause, with the last lines of the output', async () => {
 test('a waiting entity is neither in memory nor due, and wakes when its run ends', async () => {
   const e = await fitting(importer(), { idleMs: 1000 })
   const run = await e.scheduler.next()
-  // Its receipts make it due for some minutes.
-  await e.w.advance(1_500_000)
+  await e.w.advance(30 * 86_400_000)
   const { active } = await e.w.run(e.askActor(pid('entities', 'a'), DescribeHost, {}))
   assert.equal([active, await e.variables('@due/')], [0, []])
   await run.finish()
-  await e.w.until(() => run.isReleased, 100)
+  await e.w.until(() => run.isReleased, 1100)
   await e.w.stop()
 })
 
@@ -286,6 +287,32 @@ test('without a scheduler the entity waits, says why, and goes on when one comes
   assert.is(e.w.troubles('a').length, 1)
   await (await (await e.w.scheduler()).next()).finish()
   assert.equal([(await e.after()).value, await e.stuck()], ['idle', []])
+  await e.w.stop()
+})
+
+test('a service without the login is told so at once, and its entities go on after an update', async () => {
+  const e = await entityWorld([importer()])
+  const scheduler = await e.w.scheduler()
+  const env = { MESETA_NATS_CREDENTIALS: '/login', MESETA_LOGIN: 'actors' }
+  Object.assign(e.w.ports('a').host, { env: () => env })
+  await e.outcome(e.get('x').create())
+  await e.outcome(e.get('x').send({ type: 'FIT' }))
+  await e.w.advance(100)
+  assert.match(e.w.troubles('a')[0].message, 'Add login = "jobs"')
+  assert.match((await e.stuck())[0].reason, 'Add login = "jobs"')
+  env.MESETA_LOGIN = 'actors,jobs'
+  await e.restart()
+  assert.is((await scheduler.next()).entity, 'import/x')
+  await e.w.stop()
+})
+
+test('the tasks continue the trace of the turn that has entered the state', async () => {
+  const e = await fitting(importer(), { tracing: true })
+  const { traceparent } = await e.scheduler.next()
+  await e.w.advance(100)
+  const [turn] = recorder.named('turn import/FIT')
+  const [invoke] = recorder.named('invoke import/fit')
+  assert.equal([traceparent, invoke.parent], [`00-${turn.trace}-${invoke.id}-01`, turn.id])
   await e.w.stop()
 })
 

@@ -26,8 +26,15 @@ export function defaultName({ entity }: EntityAddress, logic: string): string {
   return name.replaceAll(/^[-_]+|[-_]+$/g, '') || 'job'
 }
 
-/** @throws CallError INVALID_MESSAGE if a field is wrong, or a local file cannot be read */
-export async function prepare(job: JobInput, fallbackName: string): Promise<Prepared> {
+/**
+ * @param pace runs the packing of local files, which blocks the node for some milliseconds
+ * @throws CallError INVALID_MESSAGE if a field is wrong, or a local file cannot be read
+ */
+export async function prepare(
+  job: JobInput,
+  fallbackName: string,
+  pace: <T>(pack: () => Promise<T>) => Promise<T>,
+): Promise<Prepared> {
   if (job instanceof Promise) {
     job.catch(() => {})
     throw invalid('the function of fromJob cannot be async: invoke a promise in the state before')
@@ -39,7 +46,7 @@ export async function prepare(job: JobInput, fallbackName: string): Promise<Prep
   // This code bundles modules and runs tar, so only a node that needs it loads it.
   const { packJob } = await import('../../../src/submit/pack-job.ts')
   try {
-    return { name, ...(await packJob(name, read.value, true)) }
+    return { name, ...(await pace(() => packJob(name, read.value, true))) }
   } catch (error) {
     throw invalid((error as Error).message)
   }

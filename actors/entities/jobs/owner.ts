@@ -20,6 +20,7 @@ import {
   SubmitRun,
 } from '../../../protocol/work/index.ts'
 import { qualifyName, roleOfName, shortName } from '../../../protocol/work/names.ts'
+import { sleep } from '../../../src/base/time.ts'
 import { CallError, type Context, type TraceContext } from '../../../src/runtime/index.ts'
 import type { JobInput } from '../../../src/workloads/job-input.ts'
 import { hasEnded } from '../../../src/workloads/run-result.ts'
@@ -34,6 +35,8 @@ import { ANSWER_MS, Obstacle, Scheduler } from './scheduler.ts'
 
 /** How long the scheduler holds a poll. A failover loses the poll, and so delays ends by about this. */
 const POLL_MS = 5_000
+/** The pause between two polls while a test skips time. */
+const SKIPPED_MS = 1_000
 /** The most submissions, and the most questions, that one node has under way. */
 const CALLS_MAX = 16
 /** An obstacle that may pass is reported after this time. A failover of the scheduler is shorter. */
@@ -73,6 +76,8 @@ export class JobOwner {
   readonly #host: OwnerHost
   readonly #scheduler: Scheduler
   readonly #submissions = new Permits(CALLS_MAX)
+  /** Between two packings the node serves its replica, so that a burst does not make it look frozen. */
+  readonly #packing = new Permits(1)
   readonly #questions = new Permits(CALLS_MAX)
   /** The keys of this node's runs that are not released. The node polls while there are any. */
   readonly #watched = new Set<string>()
@@ -203,7 +208,9 @@ export class JobOwner {
     signal.throwIfAborted()
     const { address, job, trace } = request
     const role = roleOfName(this.#name)
-    const prepared = await prepare(request.describe(), defaultName(address, request.name))
+    const prepared = await prepare(request.describe(), defaultName(address, request.name), (pack) =>
+      this.#packing.with(() => sleep(this.#host.cx.ports.clock, 0).then(pack)),
+    )
     const [, traceparent, tracestate] = /^(\S+)(?: (.+))?$/.exec(trace ?? '') ?? []
     const submit_run = {
       name: qualifyName(prepared.name, role),
@@ -301,7 +308,10 @@ export class JobOwner {
     const position = this.#position
     if (this.#isPolling || (this.#watched.size === 0 && position.isListed)) return
     this.#isPolling = true
-    const wait_ms = position.isListed ? POLL_MS : 0
+    const { cx } = this.#host
+    // A test's clock cannot skip idle time while a call is open, but can skip a pause that is upkeep.
+    const isSkipping = position.isListed && cx.ports.clock.skipping?.isPlanned === true
+    const wait_ms = position.isListed && !isSkipping ? POLL_MS : 0
     const { cursor } = position
     const get_owned_runs = {
       name: this.#name,
@@ -310,11 +320,13 @@ export class JobOwner {
       ...(cursor && { cursor }),
     } as const
     const poll = async (signal: AbortSignal) => {
-      if (failures > 0) await this.#scheduler.pause(failures - 1, signal)
+      if (isSkipping)
+        await new Promise<void>((end) => cx.after('poll', SKIPPED_MS, end, { upkeep: true }))
+      else if (failures > 0) await this.#scheduler.pause(failures - 1, signal)
       signal.throwIfAborted()
       return this.#scheduler.once(GetOwnedRuns, { get_owned_runs }, wait_ms + ANSWER_MS)
     }
-    this.#host.cx.job(poll, (outcome) => {
+    cx.job(poll, (outcome) => {
       this.#isPolling = false
       if (outcome.ok) {
         const { submissions, cursor, more, restored } = outcome.value.get_owned_runs
