@@ -472,7 +472,7 @@ export const pageRouteRows: readonly RouteRow[] = [
  */
 export const memberRows: ReadonlyArray<readonly [row: RegExp, outcome: string]> = [
   // These tell about other roles.
-  [/^workCall GET_(SERVICE|INSTANCES|JOB)$/, 'denied'],
+  [/^workCall GET_(SERVICE|INSTANCES|JOB|SUBMISSION|OWNED_RUNS)$/, 'denied'],
   [/ (GET_METRICS|EXPLAIN_OFFERS)$|\/ui\/why|\/actors/, 'denied'],
   // Maintenance concerns her tasks too.
   [/ GET_MAINTENANCE_|^GET .*\/maintenance/, 'answered'],
