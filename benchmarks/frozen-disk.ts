@@ -16,6 +16,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { DescribeHost } from '../protocol/entities.ts'
+import { Positions } from '../protocol/log.ts'
 import { FetchVariable, LocateState, StoreVariable } from '../protocol/state.ts'
 import { systemPorts } from '../src/adapters/index.ts'
 import { natsTransport } from '../src/adapters/nats/nats.ts'
@@ -61,6 +62,14 @@ async function measure(): Promise<Row[]> {
   })
   const actors = stack.adopt(await connectActors({ ports }), (each) => each.close())
   const notes = stack.adopt(await connectNotes(url), (each) => each.close())
+
+  // Replicas join one by one, and a log of two needs both disks.
+  for (const name of names) {
+    const own = () => actors.ask(pid('state-log', name), Positions, {}).catch(() => {})
+    const votes = (report: Awaited<ReturnType<typeof own>>) =>
+      report?.status === 'VOTING' && report.replicas.length === names.length
+    while (!votes(await own())) await pause(200)
+  }
 
   let longestMs = 0
   const timed = async (request: Promise<unknown>): Promise<void> => {
