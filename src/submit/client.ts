@@ -18,7 +18,8 @@ import {
 } from '../../protocol/work/names.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import { readList } from '../base/paging.ts'
-import type { ClusterClient } from '../cluster/connection.ts'
+import type { ClusterClient, ConnectionOptions } from '../cluster/connection.ts'
+import { kindOfLogin } from '../cluster/login.ts'
 import { ignoreCodes } from '../cluster/refusals.ts'
 import * as option from '../settings/option.ts'
 import { ROLE, ROLE_TAKES } from '../workloads/task-spec.ts'
@@ -49,6 +50,19 @@ export function withConsent(client: ClusterClient, consent: Consent): ClusterCli
     return client.request(subject, whole, ...rest)
   }
   return { ...client, request }
+}
+
+/**
+ * The login of a task may not ask the master, and the broker's refusal would end the command. With this
+ * client, it only goes without what the master would add, such as a warning.
+ */
+export function withinLogin(
+  client: ClusterClient,
+  options: Pick<ConnectionOptions, 'nats_credentials'>,
+): ClusterClient {
+  if (kindOfLogin(options) !== 'task') return client
+  const refusal = () => new CommandError('DENIED', 'the login of a task may not ask the master')
+  return { ...client, master: () => Promise.reject(refusal()) }
 }
 
 /** The value of `--role`. @throws CommandError USAGE */

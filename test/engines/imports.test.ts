@@ -212,4 +212,20 @@ step('every run is released', async () => {
   })
 })
 
+step('a task with this login runs jobs with the library and with the command', async () => {
+  const program = `import { connectJobs } from '/opt/meseta/dist/src/jobs/index.js'
+    await using jobs = await connectJobs()
+    const run = await jobs.submit({ name: 'inner', command: 'echo library' }, { key: 'a' })
+    await run.wait()
+    process.stdout.write(await run.output())`
+  const script = `/opt/node inner.mjs &&
+    id=$(meseta job run --key b --wait --print-id inner -- echo command) && meseta job logs "$id"`
+  await laptop.write('/root/inner.mjs', program)
+  await laptop.write('/root/outer.sh', script)
+  const options = '--login jobs --mem 512 --retries 0 --send inner.mjs --send outer.sh'
+  const { code } = await laptop.try(`meseta job run ${options} --wait outer -- sh outer.sh`)
+  assert.is(code, 0, await laptop.run('meseta job logs outer --all'))
+  assert.is(await laptop.run('meseta job logs outer'), 'library\ncommand\n')
+})
+
 test.run()

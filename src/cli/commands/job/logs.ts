@@ -8,7 +8,7 @@ import { parseRunId } from '../../../../protocol/work/run-ids.ts'
 import { CommandError, commandError, usage } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import * as option from '../../../settings/option.ts'
-import { advisedName, describeJob, roleSetting } from '../../../submit/client.ts'
+import { advisedName, describeJob, roleSetting, withinLogin } from '../../../submit/client.ts'
 import { failedFirst, isActive, waitingAdvice, withoutTasks } from '../../../submit/job-listings.ts'
 import { waitForParents } from '../../../submit/job-wait.ts'
 import { oneOffService } from '../../../submit/one-off-service.ts'
@@ -41,7 +41,8 @@ export const jobLogs = clusterCommand({
       short: 'a',
     }),
   },
-  async run({ client, options: all, operands: [given = '', ...numbers], terminal }) {
+  async run({ client: connected, options: all, operands: [given = '', ...numbers], terminal }) {
+    const client = withinLogin(connected, all)
     const options = withSinceMs(all)
     const isId = parseRunId(given) !== undefined
     if (isId && numbers.length > 1) throw usage(`after the id ${given}, give only an index`)

@@ -24,6 +24,7 @@ import {
   overwriteSetting,
   roleSetting,
   withConsent,
+  withinLogin,
 } from '../../../submit/client.ts'
 import { runSentence } from '../../../submit/job-listings.ts'
 import { prepareResults, waitForRuns, waitSettings } from '../../../submit/job-wait.ts'
@@ -188,7 +189,8 @@ export const runCommand = command({
     })
     const { job } = packed.documents
     prepareResults(options)
-    return withCluster(options, async (client) => {
+    return withCluster(options, async (connected) => {
+      const client = withinLogin(connected, options)
       if (follows) await checkParents(client, name, job[name] as JobDocument, terminal)
       const awaited = await checkDependencies(client, dependencies, terminal)
       const { overwrite, leave_storage } = options
