@@ -415,6 +415,14 @@ channels:
         $ref: "#/components/messages/workCall.SEND_FILE"
       GET_FILE:
         $ref: "#/components/messages/workCall.GET_FILE"
+      SUBMIT_RUN:
+        $ref: "#/components/messages/workCall.SUBMIT_RUN"
+      GET_SUBMISSION:
+        $ref: "#/components/messages/workCall.GET_SUBMISSION"
+      GET_OWNED_RUNS:
+        $ref: "#/components/messages/workCall.GET_OWNED_RUNS"
+      RELEASE_RUNS:
+        $ref: "#/components/messages/workCall.RELEASE_RUNS"
       GET_SECRETS:
         $ref: "#/components/messages/workCall.GET_SECRETS"
       SET_SECRET:
@@ -845,6 +853,14 @@ channels:
         $ref: "#/components/messages/workCall.SEND_FILE.reply"
       workCall.GET_FILE.reply:
         $ref: "#/components/messages/workCall.GET_FILE.reply"
+      workCall.SUBMIT_RUN.reply:
+        $ref: "#/components/messages/workCall.SUBMIT_RUN.reply"
+      workCall.GET_SUBMISSION.reply:
+        $ref: "#/components/messages/workCall.GET_SUBMISSION.reply"
+      workCall.GET_OWNED_RUNS.reply:
+        $ref: "#/components/messages/workCall.GET_OWNED_RUNS.reply"
+      workCall.RELEASE_RUNS.reply:
+        $ref: "#/components/messages/workCall.RELEASE_RUNS.reply"
       workCall.GET_SECRETS.reply:
         $ref: "#/components/messages/workCall.GET_SECRETS.reply"
       workCall.SET_SECRET.reply:
@@ -3006,6 +3022,58 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/workCall.GET_FILE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.SUBMIT_RUN:
+    action: "receive"
+    summary: "Gives a job a document and starts a run with it, in one step. With a key that is known, it changes nothing and answers with the first submission."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/SUBMIT_RUN"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.SUBMIT_RUN.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_SUBMISSION:
+    action: "receive"
+    summary: "What has become of the submission with a key. NOT_FOUND if the key is unknown."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_SUBMISSION"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_SUBMISSION.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.GET_OWNED_RUNS:
+    action: "receive"
+    summary: "The runs that an owner has not released: all of them, or those that were submitted or have ended since a cursor. It also renews the owner's lease."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/GET_OWNED_RUNS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.GET_OWNED_RUNS.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  workCall.RELEASE_RUNS:
+    action: "receive"
+    summary: "Stops the runs with these keys unless they have ended, and lets them be removed. A submission that comes later with such a key does not run."
+    channel:
+      $ref: "#/channels/workCall"
+    messages:
+      - $ref: "#/channels/workCall/messages/RELEASE_RUNS"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/workCall.RELEASE_RUNS.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_SECRETS:
     action: "receive"
@@ -10805,6 +10873,14 @@ components:
                 maximum: 4294967295
               id:
                 type: "string"
+              wait_ms:
+                type: "integer"
+                minimum: 0
+                maximum: 20000
+              ended_tasks:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
     workCall.GET_RUN.reply:
       name: "GET_RUN reply"
       summary: "Answers GET_RUN."
@@ -11389,6 +11465,10 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
           unix_user:
             type: "string"
             description: "Who makes the call, for the audit log of a cluster without logins."
@@ -11477,6 +11557,320 @@ components:
               data:
                 type: "string"
                 contentEncoding: "base64"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
+    workCall.SUBMIT_RUN:
+      name: "SUBMIT_RUN"
+      summary: "Gives a job a document and starts a run with it, in one step. With a key that is known, it changes nothing and answers with the first submission."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "submit_run"
+        properties:
+          type:
+            type: "string"
+            const: "SUBMIT_RUN"
+          submit_run:
+            type: "object"
+            required:
+              - "name"
+              - "document"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              document:
+                type: "object"
+                properties: {}
+                additionalProperties: true
+              key:
+                type: "string"
+                minLength: 1
+                maxLength: 512
+              owner:
+                type: "object"
+                required:
+                  - "kind"
+                  - "name"
+                properties:
+                  kind:
+                    enum:
+                      - "entity"
+                      - "pool"
+                  name:
+                    type: "string"
+                    pattern: "^[^/]{1,200}$"
+                  entity:
+                    type: "string"
+                    maxLength: 48
+                  id:
+                    type: "string"
+                    maxLength: 128
+                  lease:
+                    type: "integer"
+                    minimum: 1
+                    maximum: 2592000
+              env:
+                type: "object"
+                additionalProperties:
+                  type: "string"
+              after:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "id"
+                    - "on"
+                  properties:
+                    id:
+                      type: "string"
+                      maxLength: 500
+                    on:
+                      enum:
+                        - "success"
+                        - "failure"
+                        - "end"
+                minItems: 1
+                maxItems: 1000
+              traceparent:
+                type: "string"
+                maxLength: 128
+              tracestate:
+                type: "string"
+                maxLength: 512
+              since:
+                type: "number"
+              from_file:
+                type: "boolean"
+              overwrite:
+                type: "boolean"
+              leave_storage:
+                type: "boolean"
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
+    workCall.SUBMIT_RUN.reply:
+      name: "SUBMIT_RUN reply"
+      summary: "Answers SUBMIT_RUN."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "submit_run"
+        properties:
+          type:
+            type: "string"
+            const: "SUBMIT_RUN"
+          submit_run:
+            type: "object"
+            required:
+              - "submission"
+              - "is_repeated"
+              - "changes"
+              - "warnings"
+            properties:
+              submission:
+                $ref: "#/components/schemas/Work.Submission"
+              is_repeated:
+                type: "boolean"
+              changes:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Change"
+              warnings:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Finding"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
+    workCall.GET_SUBMISSION:
+      name: "GET_SUBMISSION"
+      summary: "What has become of the submission with a key. NOT_FOUND if the key is unknown."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_submission"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SUBMISSION"
+          get_submission:
+            type: "object"
+            required:
+              - "name"
+              - "key"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              key:
+                type: "string"
+                minLength: 1
+                maxLength: 512
+    workCall.GET_SUBMISSION.reply:
+      name: "GET_SUBMISSION reply"
+      summary: "Answers GET_SUBMISSION."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_submission"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SUBMISSION"
+          get_submission:
+            type: "object"
+            required:
+              - "submission"
+            properties:
+              submission:
+                $ref: "#/components/schemas/Work.Submission"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
+    workCall.GET_OWNED_RUNS:
+      name: "GET_OWNED_RUNS"
+      summary: "The runs that an owner has not released: all of them, or those that were submitted or have ended since a cursor. It also renews the owner's lease."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_owned_runs"
+        properties:
+          type:
+            type: "string"
+            const: "GET_OWNED_RUNS"
+          get_owned_runs:
+            type: "object"
+            required:
+              - "name"
+              - "kind"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              kind:
+                enum:
+                  - "entity"
+                  - "pool"
+              cursor:
+                type: "string"
+                maxLength: 100
+              wait_ms:
+                type: "integer"
+                minimum: 0
+                maximum: 20000
+    workCall.GET_OWNED_RUNS.reply:
+      name: "GET_OWNED_RUNS reply"
+      summary: "Answers GET_OWNED_RUNS."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_owned_runs"
+        properties:
+          type:
+            type: "string"
+            const: "GET_OWNED_RUNS"
+          get_owned_runs:
+            type: "object"
+            required:
+              - "submissions"
+              - "cursor"
+              - "more"
+            properties:
+              submissions:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.Submission"
+              cursor:
+                type: "string"
+              more:
+                type: "boolean"
+              restored:
+                type: "number"
+          repeatable:
+            type: "boolean"
+            description: "A change with a request_id may be sent again, and takes effect once."
+          default_role:
+            type: "string"
+            description: "In lists, the role whose names have no prefix."
+          login_role:
+            type: "string"
+            description: "In lists for the login of a team, the role in which it uses names without a prefix."
+    workCall.RELEASE_RUNS:
+      name: "RELEASE_RUNS"
+      summary: "Stops the runs with these keys unless they have ended, and lets them be removed. A submission that comes later with such a key does not run."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "release_runs"
+        properties:
+          type:
+            type: "string"
+            const: "RELEASE_RUNS"
+          release_runs:
+            type: "object"
+            required:
+              - "name"
+              - "keys"
+            properties:
+              name:
+                type: "string"
+                minLength: 1
+                maxLength: 320
+              keys:
+                type: "array"
+                items:
+                  type: "string"
+                  minLength: 1
+                  maxLength: 512
+                minItems: 1
+                maxItems: 200
+          request_id:
+            type: "string"
+            minLength: 1
+            maxLength: 64
+          unix_user:
+            type: "string"
+            description: "Who makes the call, for the audit log of a cluster without logins."
+    workCall.RELEASE_RUNS.reply:
+      name: "RELEASE_RUNS reply"
+      summary: "Answers RELEASE_RUNS."
+      payload:
+        type: "object"
+        properties:
           repeatable:
             type: "boolean"
             description: "A change with a request_id may be sent again, and takes effect once."
@@ -11699,7 +12093,8 @@ components:
                         - "actors"
                         - "framework"
                         - "reservations"
-                    maxItems: 3
+                        - "jobs"
+                    maxItems: 4
               renew:
                 type: "boolean"
               purpose:
@@ -11808,6 +12203,9 @@ components:
             properties:
               asker:
                 $ref: "#/components/schemas/Work.Scheduler"
+              request_id:
+                type: "string"
+                maxLength: 64
     workCall.GET_SCHEDULER.reply:
       name: "GET_SCHEDULER reply"
       summary: "Answers GET_SCHEDULER."
@@ -11832,6 +12230,8 @@ components:
                 type: "array"
                 items:
                   type: "string"
+              progress:
+                type: "number"
           repeatable:
             type: "boolean"
             description: "A change with a request_id may be sent again, and takes effect once."
@@ -12159,6 +12559,8 @@ components:
                       type: "string"
                     actors:
                       type: "boolean"
+                    jobs:
+                      type: "boolean"
                     framework:
                       type: "string"
                     lease:
@@ -12202,6 +12604,8 @@ components:
                 role:
                   type: "string"
                 actors:
+                  type: "boolean"
+                jobs:
                   type: "boolean"
                 framework:
                   type: "string"
@@ -16443,6 +16847,8 @@ components:
           type: "string"
         missing_volume:
           type: "string"
+        out_of_memory:
+          type: "boolean"
         exit_code:
           type: "integer"
           minimum: 0
@@ -17059,6 +17465,33 @@ components:
           type: "string"
         submitter:
           type: "string"
+        key:
+          type: "string"
+        owner:
+          type: "object"
+          required:
+            - "kind"
+            - "name"
+          properties:
+            kind:
+              enum:
+                - "entity"
+                - "pool"
+            name:
+              type: "string"
+              pattern: "^[^/]{1,200}$"
+            entity:
+              type: "string"
+              maxLength: 48
+            id:
+              type: "string"
+              maxLength: 128
+            lease:
+              type: "integer"
+              minimum: 1
+              maximum: 2592000
+        released:
+          type: "boolean"
         number:
           type: "integer"
           minimum: 0
@@ -17273,6 +17706,8 @@ components:
           type: "string"
         missing_volume:
           type: "string"
+        out_of_memory:
+          type: "boolean"
         exit_code:
           type: "integer"
           minimum: 0
@@ -17691,6 +18126,55 @@ components:
             type: "string"
         used:
           type: "boolean"
+    Work.Submission:
+      type: "object"
+      required:
+        - "state"
+      properties:
+        key:
+          type: "string"
+          minLength: 1
+          maxLength: 512
+        owner:
+          type: "object"
+          required:
+            - "kind"
+            - "name"
+          properties:
+            kind:
+              enum:
+                - "entity"
+                - "pool"
+            name:
+              type: "string"
+              pattern: "^[^/]{1,200}$"
+            entity:
+              type: "string"
+              maxLength: 48
+            id:
+              type: "string"
+              maxLength: 128
+            lease:
+              type: "integer"
+              minimum: 1
+              maximum: 2592000
+        id:
+          type: "string"
+        state:
+          enum:
+            - "waiting"
+            - "running"
+            - "finished"
+            - "failed"
+            - "missed"
+            - "skipped"
+            - "stopped"
+        reason:
+          type: "string"
+        name:
+          type: "string"
+        run:
+          $ref: "#/components/schemas/Work.Run"
     Work.Task:
       type: "object"
       required:
