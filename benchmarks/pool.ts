@@ -4,6 +4,7 @@
  * node build/benchmarks/pool.js [--quick] [--json] [--repeats N]
  *
  * The pool's time includes its start and its shutdown. Dask is already running, and has run a first bag.
+ * A second cluster then shows what entities cost while they wait for their jobs.
  */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -18,6 +19,7 @@ import { installedCommand } from '../src/installed.ts'
 import { prefixOf } from '../test/engines/programs.ts'
 import { pathWithCommand, python } from '../test/support/python.ts'
 import { median } from './support/statistics.ts'
+import { measureWaiting } from './support/waiting-entities.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -98,7 +100,13 @@ try {
     }
     figures.push({ name, count, seconds: own, other, other_seconds: others })
   }
-  if (flags.json) process.stdout.write(`${JSON.stringify({ benchmark: 'pool', figures })}\n`)
+  const waiting = await measureWaiting(
+    flags.quick
+      ? { entities: 50, settleMs: 0, windowMs: 1000 }
+      : { entities: 1000, settleMs: 20_000, windowMs: 20_000 },
+  )
+  if (flags.json)
+    process.stdout.write(`${JSON.stringify({ benchmark: 'pool', figures, waiting })}\n`)
   else {
     const head = [
       '',
@@ -124,6 +132,10 @@ try {
         theirs === undefined ? '-' : (theirs / own).toFixed(2),
       ])
     }
+    const { entities, running, cores, idleCores } = waiting
+    const cost = `${cores.toFixed(3)} cores for the whole cluster, ${idleCores.toFixed(3)} without them`
+    const name = `${figure(entities)} entities that wait for jobs, of which ${running} run`
+    table.push([name, { colSpan: head.length - 1, content: cost }])
     process.stdout.write(`${table}\n`)
   }
 } finally {
