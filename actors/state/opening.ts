@@ -34,6 +34,9 @@ export function whenOpen(state: StateActor, operation: Operation, cx: Context): 
   if (state.phase === 'open') operation.run()
   // Another election would stop at the same entry.
   else if (state.catalog.fault !== undefined) operation.fail(state.catalog.fault)
+  // It could not complete an election, but would depose the node that takes over, or split the vote with it.
+  else if (state.phase === 'idle' && state.stalledMs > 0)
+    operation.fail(failure('LOG_NOT_ELECTED', { log: state.writer, reason: 'its disk hangs' }))
   else if (enqueue(state, state.queue, operation) && state.phase === 'idle') {
     state.phase = 'opening'
     state.term++
@@ -50,7 +53,7 @@ function elect(state: StateActor, attempt: number, cx: Context): void {
       state.epoch = outcome.value.epoch
       state.heardMs = cx.monotonic()
       load(state, outcome.value.position, cx)
-    } else if (attempt < ELECTIONS_MAX) {
+    } else if (attempt < ELECTIONS_MAX && state.stalledMs === 0) {
       const pauseMs = cx.random.next() * PAUSE_MS
       cx.after('elect', pauseMs, () => {
         if (current()) elect(state, attempt + 1, cx)
@@ -102,7 +105,6 @@ export function follow(state: StateActor, cx: Context): void {
   const current = inTerm(state)
   const again = () => cx.after('follow', FOLLOW_MS, () => follow(state, cx), { upkeep: true })
   cx.ask(state.replica, Positions, {}, {}, (outcome) => {
-    if (outcome.ok) state.stalledMs = outcome.value.stalled_ms ?? 0
     if (!outcome.ok || outcome.value.status !== 'VOTING' || !current()) return again()
     const { begin, learned, promised } = outcome.value
     if (state.phase === 'open' && promised > state.epoch) {
@@ -117,6 +119,15 @@ export function follow(state: StateActor, cx: Context): void {
     if (state.phase !== 'idle') return again()
     beginAt(state, begin, cx)
     readTo(state, learned, cx, again)
+  })
+}
+
+/** Runs apart from `follow`, whose reads may hang with the disk. */
+export function watchDisk(state: StateActor, cx: Context): void {
+  cx.ask(state.replica, Positions, {}, {}, (outcome) => {
+    state.stalledMs = outcome.ok ? (outcome.value.stalled_ms ?? 0) : 0
+    if (state.stalledMs > 0) state.stalledAtMs = cx.monotonic()
+    cx.after('watch disk', FOLLOW_MS, () => watchDisk(state, cx), { upkeep: true })
   })
 }
 

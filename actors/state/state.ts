@@ -44,6 +44,8 @@ export interface StateActor extends StateArgs {
   hasCaughtUp: boolean
   /** For how long the disk of its replica had hung when it last asked. */
   stalledMs: number
+  /** The monotonic time at which that disk last hung. */
+  stalledAtMs: number
   /** The monitor of the replica. */
   monitor: number | undefined
   /** The variables with an append under way, and the requests that wait for it. */
@@ -79,11 +81,15 @@ export interface StateActor extends StateArgs {
 export const WRITER_LAG = 16
 
 /** A writer can do without its own disk for so long. It must hand over before its replica stops taking entries. */
-const WRITER_STALLED_MS_MAX = 5_000
+export const WRITER_STALLED_MS_MAX = 5_000
+/** A disk that has hung must work for so long before its node takes over. It has a backlog, and may hang again. */
+const RECOVERY_MS = 10_000
 
 /** Whether the other nodes should choose this one. An election needs its disk. */
-export function canServe({ hasCaughtUp, phase, stalledMs }: StateActor): boolean {
-  return hasCaughtUp && stalledMs <= (phase === 'open' ? WRITER_STALLED_MS_MAX : 0)
+export function canServe(state: StateActor, cx: Context): boolean {
+  if (!state.hasCaughtUp) return false
+  if (state.phase === 'open') return state.stalledMs <= WRITER_STALLED_MS_MAX
+  return cx.monotonic() - state.stalledAtMs > RECOVERY_MS
 }
 
 /** Maximum number of waiting requests. */
@@ -99,6 +105,7 @@ export function newState(args: StateArgs, nowMs: number): StateActor {
     catalog: new Catalog(0, args.kindOf),
     hasCaughtUp: false,
     stalledMs: 0,
+    stalledAtMs: Number.NEGATIVE_INFINITY,
     monitor: undefined,
     changing: new Map(),
     adding: 0,

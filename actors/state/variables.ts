@@ -12,7 +12,7 @@ import { LocateState, stateMessages } from '../../protocol/state.ts'
 import { type ChildSpec, child, parsePid, pid, table } from '../../src/runtime/index.ts'
 import { unreadableIn } from './catalog.ts'
 import { changes } from './changes.ts'
-import { follow, replicaEnded } from './opening.ts'
+import { follow, replicaEnded, watchDisk } from './opening.ts'
 import { queries } from './queries.ts'
 import { countedVariables } from './room.ts'
 import { canServe, close, type Hints, newState, type StateActor, type StateArgs } from './state.ts'
@@ -62,7 +62,10 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
   messages,
   init(args, cx) {
     const state = newState(args, cx.now())
-    if (args.follows) follow(state, cx)
+    if (args.follows) {
+      follow(state, cx)
+      watchDisk(state, cx)
+    }
     return state
   },
   handlers: {
@@ -71,7 +74,7 @@ const behaviour = table<StateActor, typeof messages, StateArgs>({
 
     LOCATE_STATE(state, _body, cx) {
       const { replica, follows, variablesMax, elections } = state
-      const progress = canServe(state)
+      const progress = canServe(state, cx)
         ? { usage: countedVariables(state) / Math.max(1, variablesMax) }
         : { is_behind: true }
       // Only the writer knows that no later entry completes a variable.

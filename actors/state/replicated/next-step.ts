@@ -6,13 +6,14 @@
  * different settings, as in a rolling update, never undo each other's changes.
  */
 import type { Ensemble, Status } from '../../../protocol/log.ts'
-import { WRITER_LAG } from '../state.ts'
+import { WRITER_LAG, WRITER_STALLED_MS_MAX } from '../state.ts'
 import type { Settings } from './settings.ts'
 
 export interface Report {
   readonly status: Status
   readonly ensemble: Ensemble
   readonly learned: number
+  readonly stalled_ms?: number
 }
 
 /** Of the replicas that answer, by node. */
@@ -43,7 +44,7 @@ const BUSY_LAG = 256
 /**
  * The position up to which a node must have read the log in order to serve. A node that returns from a freeze or a
  * partition would otherwise take all requests at once, and hold them until it has caught up. Others follow
- * the log within half a second, so they have read what the replicas had learned at the survey before.
+ * the log within half a second, so they have read what the replicas had learned a second before.
  */
 export function positionToServe(reports: Reports, before: Reports): number {
   const positions = [...reports].map(([node, { learned }]) => {
@@ -61,6 +62,16 @@ export function votersOf(reports: Reports): string[] {
   const votes = (report?: Report) =>
     report?.status === 'VOTING' && report.ensemble.version === version
   return replicas.filter((node) => votes(reports.get(node))).sort()
+}
+
+/**
+ * The voter that should serve. A replica that has returned serves again only when it has read the log, and one whose
+ * disk has hung only when that has recovered. If none is ready, a disk that works is enough.
+ */
+export function chooseServer(reports: Reports, behind: ReadonlySet<string>): string | undefined {
+  const voters = votersOf(reports)
+  const hasDisk = (node: string) => (reports.get(node)?.stalled_ms ?? 0) <= WRITER_STALLED_MS_MAX
+  return voters.find((node) => !behind.has(node)) ?? voters.find(hasDisk) ?? voters[0]
 }
 
 export function nextStep(settings: Settings, reports: Reports): Step {
