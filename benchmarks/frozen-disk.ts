@@ -1,6 +1,6 @@
 /**
  * The longest pause of entities on three nodes while the disk of one is frozen. Each node has a loop device for its
- * state and its log, and each is frozen in turn, so the writer's and both followers' are. It needs root.
+ * state and its log, and each is frozen in turn: both followers', and then the writer's. It needs root.
  * Old variables of the state are read meanwhile, as when entities are loaded. They are too many for its cache.
  *
  * node build/benchmarks/frozen-disk.js [--quick] [--json]
@@ -40,6 +40,8 @@ const entities = 1000
 const old = { variables: flags.quick ? 50 : 1500, bytes: 50_000, together: 50, pauseMs: 20 }
 const patiently = { timeoutMs: 60_000 }
 const [warmUpMs, frozenMs, thawedMs] = flags.quick ? [0, 1000, 500] : [2000, 8000, 3000]
+/** Until a writer that has handed over has its role back. */
+const returnMs = flags.quick ? 500 : 15_000
 
 interface Row {
   readonly disk_of: string
@@ -109,7 +111,7 @@ async function measure(): Promise<Row[]> {
   await during(warmUpMs)
 
   const rows: Row[] = []
-  for (const [name, disk] of disks) {
+  for (const [name, disk] of [...disks].reverse()) {
     const { server } = await actors.ask(pid('state', name), LocateState, { confirms_server: true })
     const isWriter = server !== undefined && (server === name || server.endsWith(`@${name}`))
     process.stderr.write(`freezing the disk of ${name}\n`)
@@ -119,7 +121,7 @@ async function measure(): Promise<Row[]> {
     await disk.thaw()
     // The requests that hung throughout end now.
     const frozenLongestMs = longestMs
-    await during(thawedMs)
+    await during(isWriter ? returnMs : thawedMs)
     rows.push({
       disk_of: isWriter ? 'the writer' : 'a follower',
       longest_request_s: Math.max(frozenLongestMs, longestMs) / 1000,
