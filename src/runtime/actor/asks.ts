@@ -31,7 +31,8 @@ type Deliver = (ask: number, outcome: Outcome<never>) => void
 class Pending implements PendingAsk {
   readonly number: number
   readonly message: Message
-  readonly settle: (outcome: Outcome<never>) => void
+  /** Dropped at the end, because the group's discarded tables keep a request alive for long (numbered.ts). */
+  settle: ((outcome: Outcome<never>) => void) | undefined
   /** All pending requests to the same peer node. */
   readonly group: Set<PendingAsk> | undefined
   readonly #deliver: Deliver
@@ -117,15 +118,16 @@ export class Asks {
   take({ ask, body, remote }: Envelope): (() => void) | undefined {
     const pending = this.#sent.get(ask)
     if (pending === undefined) return undefined
-    this.#forget(pending)
     const { message, settle } = pending
+    this.#forget(pending)
     const outcome = body as Outcome<never>
-    return () => settle(remote ? checked(message, outcome) : outcome)
+    return () => settle?.(remote ? checked(message, outcome) : outcome)
   }
 
   #forget(pending: Pending): void {
     this.#sent.delete(pending)
     pending.group?.delete(pending)
+    pending.settle = undefined
     this.#clock.clearTimeout(pending.timer)
   }
 
