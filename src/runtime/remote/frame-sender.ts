@@ -49,7 +49,7 @@ export class FrameSender {
   readonly #node: Owner
   /** A numbered frame could not be published. */
   readonly #lost: (to: Address) => void
-  readonly #batches = new Map<Address, Map<string, Batch>>()
+  #batches = new Map<Address, Map<string, Batch>>()
 
   constructor(node: Owner, lost: (to: Address) => void) {
     this.#node = node
@@ -98,9 +98,10 @@ export class FrameSender {
 
   flush(): void {
     if (this.#batches.size === 0) return
-    const all = [...this.#batches.values()]
-    this.#batches.clear()
-    for (const batches of all) for (const batch of batches.values()) this.#publish(batch)
+    const all = this.#batches
+    // A cleared map would keep the envelopes alive until the next full collection (see numbered.ts).
+    this.#batches = new Map()
+    for (const batches of all.values()) for (const batch of batches.values()) this.#publish(batch)
   }
 
   #publish({ to, id, envelopes, bytes, probe, traces }: Batch): void {
