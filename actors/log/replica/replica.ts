@@ -59,7 +59,7 @@ export interface Replica {
   /** Never contains a position before `begin`. */
   readonly learned: Intervals
   /** Open positions; none of them is learned. Bodies are limited to OPEN_BYTES_MAX in total. */
-  readonly open: Map<number, OpenRecord>
+  open: Map<number, OpenRecord>
   openBytes: number
   /** Highest position known to be chosen. */
   known: number
@@ -193,13 +193,15 @@ export function chosen(
   { proposal, from, to }: { readonly proposal: number; readonly from: number; readonly to: number },
 ): void {
   replica.known = Math.max(replica.known, to)
-  for (const [position, record] of [...replica.open]) {
+  for (const [position, record] of replica.open) {
     if (position < from || position > to || position < replica.begin) continue
     if (record.performed === proposal && record.body !== undefined) {
       replica.unmarked = true
       settle(replica, position, record.body)
     }
   }
+  // The discarded tables of a long-lived map would keep the bodies alive until the next full collection.
+  replica.open = new Map(replica.open)
 }
 
 /** Another replica has learned that all positions before `begin` are truncated. */

@@ -34,7 +34,7 @@ export function enqueueAppend(state: WriterState, cx: Context, epoch: number, bo
     cx.refuse(notWriter(state, epoch, 'it is not the epoch of the current writer'))
     return
   }
-  const waiting = state.queue.length + state.held.size
+  const waiting = state.queue.length + state.held.length
   if (waiting >= PENDING_MAX || state.pendingBytes + sizeOf(body) > PENDING_BYTES_MAX) {
     cx.refuse(failure('LOG_BUSY', { log: state.args.id, limit: waiting, what: 'appends' }))
     return
@@ -76,9 +76,7 @@ function formBatches(state: WriterState, cx: Context): void {
       coordinator,
       taken.map(({ body }) => body),
     )
-    taken.forEach((pending, i) => {
-      state.held.set(batch.first + i, pending)
-    })
+    state.held.push(...taken)
     send(state, cx, batch)
   }
 }
@@ -167,13 +165,14 @@ function watch(
  */
 function chosen(state: WriterState, cx: Context, from: number, to: number): void {
   outbox.announce(state, cx)
-  for (let position = from; position <= to; position++) {
-    const pending = state.held.get(position)
-    invariant(pending, 'each position of a term is confirmed once, to the append that got it')
-    state.held.delete(position)
-    state.pendingBytes -= sizeOf(pending.body)
-    cx.answer(pending.held, { position })
-  }
+  invariant(
+    from + state.held.length === state.coordinator.next,
+    'each position of a term is confirmed once, to the append that got it',
+  )
+  state.held.splice(0, to - from + 1).forEach(({ body, held }, i) => {
+    state.pendingBytes -= sizeOf(body)
+    cx.answer(held, { position: from + i })
+  })
   gather(state, cx)
 }
 

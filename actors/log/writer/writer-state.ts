@@ -30,8 +30,8 @@ export interface WriterState extends VoteReporter {
   queue: Pending[]
   /** Batches will be formed soon. */
   isGathering: boolean
-  /** Requests by the position that they wait for. */
-  readonly held: Map<number, Pending>
+  /** Appends with a position, in that order. The first has the one after the last confirmed position. */
+  held: Pending[]
   pendingBytes: number
   readonly outbox: Outbox
   /** The quorum that was first to accept the latest batch. */
@@ -55,7 +55,7 @@ export function newWriter(args: LogArgs): WriterState {
     shortestMs: 0,
     queue: [],
     isGathering: false,
-    held: new Map(),
+    held: [],
     pendingBytes: 0,
     outbox: newOutbox(),
     fastest: [],
@@ -90,7 +90,7 @@ export function stepDown(
   error: Failure = failure('LOG_NOT_ELECTED', { log: state.args.id, reason }),
 ): void {
   const { coordinator, owner, electing } = state
-  const led = coordinator.phase === 'ELECTED' || state.queue.length + state.held.size > 0
+  const led = coordinator.phase === 'ELECTED' || state.queue.length + state.held.length > 0
   // Releases replicas that have leased themselves to a lost election.
   if (coordinator.phase === 'ELECTING' || coordinator.phase === 'FILLING') release(state, cx)
   const epoch = coordinator.proposal
@@ -102,8 +102,8 @@ export function stepDown(
   if (state.monitor !== undefined) cx.demonitor(state.monitor)
   cx.deny(electing, error)
   const lost = notWriter(state, epoch, reason)
-  for (const { held } of [...state.held.values(), ...state.queue]) cx.deny(held, lost)
-  state.held.clear()
+  for (const { held } of [...state.held, ...state.queue]) cx.deny(held, lost)
+  state.held = []
   Object.assign(state, { owner: undefined, monitor: undefined, electing: undefined })
   Object.assign(state, { lease: undefined, leasedUntilMs: 0, queue: [], pendingBytes: 0 })
   if (led && owner !== undefined) cx.send(owner, Demoted, { epoch, reason })
