@@ -22,6 +22,7 @@ import type { Hints } from '../state.ts'
 import { NO_HINTS, PURGE_MS, requirePurgeMs, stateWith } from '../variables.ts'
 import { forward, isServing, type Route, SERVER_ID, switchTo } from './forwarding.ts'
 import {
+  chooseServer,
   latestEnsemble,
   nextStep,
   positionToServe,
@@ -56,7 +57,7 @@ export function replicatedStateWith(options: ReplicatedStateOptions, hints: Hint
 
 const LOG_ID = 'state-log'
 const SURVEY_MS = 1000
-/** While this node is not ready, or has no server. */
+/** While this node is not ready, has no server, or may soon have another. */
 const HURRIED_MS = 250
 const REPORT_MS = 2000
 const CHANGE_MS = 20_000
@@ -80,6 +81,8 @@ interface Keeper {
   answered: Route['answered']
   /** Of the last survey. */
   reports: Reports
+  /** The surveys since the last one that is at least `SURVEY_MS` old, with their monotonic times. */
+  readonly recent: Array<{ readonly reports: Reports; readonly atMs: number }>
   /** Those that this node has won, as of the last survey. */
   elections: number
   /** What the servers could not read in the last survey. */
@@ -147,6 +150,7 @@ function newKeeper(settings: Settings, cx: Context): Keeper {
     attempts: new Set(),
     answered: undefined,
     reports: new Map(),
+    recent: [],
     elections: 0,
     damage: {},
     belongs: false,
@@ -189,7 +193,7 @@ function survey(keeper: Keeper, cx: Context): void {
     keeper.problems.update({
       'state-unreadable': damage.unreadable?.count ?? (damage.fault ? 1 : 0),
     })
-    const needed = positionToServe(reports, keeper.reports)
+    const needed = positionToServe(reports, earlierReports(keeper, cx))
     for (const [each, position] of positions) if (position < needed) behind.add(each)
     conclude(keeper, reports, behind, confirmed, cx)
   }
@@ -238,6 +242,12 @@ function survey(keeper: Keeper, cx: Context): void {
   }
 }
 
+/** Hurried surveys come faster than servers follow the log, so by the last one, all of them would seem to be behind. */
+function earlierReports({ recent }: Keeper, cx: Context): Reports {
+  while (recent[1] !== undefined && cx.monotonic() - recent[1].atMs >= SURVEY_MS) recent.shift()
+  return recent[0]?.reports ?? new Map()
+}
+
 /** Only the writer purges the log, and a server becomes that with a request. In a quiet state, this is the only one. */
 function keepServerOpen(keeper: Keeper, cx: Context): void {
   const wake = () => {
@@ -259,6 +269,7 @@ function conclude(
 ): void {
   cx.cancel('relay')
   keeper.reports = reports
+  keeper.recent.push({ reports, atMs: cx.monotonic() })
   const ensemble = latestEnsemble(reports)
   const voters = votersOf(reports)
   // Without members, the next survey asks all nodes. A new state may start only after such a one.
@@ -268,14 +279,15 @@ function conclude(
   // Until its replica has first answered, a node cannot tell whether its data belongs to this state.
   if (reports.has(cx.node)) keeper.belongs = step.type !== 'REFUSE'
   const hasQuorum = keeper.belongs && voters.length >= (ensemble?.quorum ?? 1)
-  // A replica that has returned serves again only when it has read the log.
-  const choice = voters.find((node) => !behind.has(node)) ?? voters[0]
+  const choice = chooseServer(reports, behind)
   keeper.choice = choice
   switchTo(keeper, hasQuorum && choice ? routeTo(choice, voters, confirmed) : undefined)
   const isReady = step.type === 'VOTE' || step.type === 'FORWARD'
   cx.raise({ type: isReady ? step.type : 'WAIT' })
   if (!keeper.isBusy && (ensemble !== undefined || wasComplete)) take(keeper, step, cx)
-  const pauseMs = isReady && keeper.server !== undefined ? SURVEY_MS : HURRIED_MS
+  // Once one node has switched to another server, the requests of the others suffer until they have too.
+  const isSettled = choice !== undefined && choice === voters[0] && !reports.get(choice)?.stalled_ms
+  const pauseMs = isReady && keeper.server !== undefined && isSettled ? SURVEY_MS : HURRIED_MS
   cx.after('survey', pauseMs, () => survey(keeper, cx), { upkeep: true })
 }
 
