@@ -145,9 +145,13 @@ export const GetState = list(
   },
 )
 
-export const GetAgents = list('GET_AGENTS', 'The agents and their resources.', {
-  get_agents: MasterAgents,
-})
+export const GetAgents = list(
+  'GET_AGENTS',
+  'The agents and their resources.',
+  { get_agents: MasterAgents },
+  /** Meseta only: just the agents with this host name, or whose ids begin with it. */
+  { named: Type.Optional(Type.String()) },
+)
 
 export const GetFrameworks = list('GET_FRAMEWORKS', 'All frameworks, including ended ones.', {
   get_frameworks: MasterFrameworks,
@@ -157,9 +161,17 @@ export const GetExecutors = list('GET_EXECUTORS', 'Executors other than those of
   get_executors: MasterExecutors,
 })
 
-export const GetTasks = list('GET_TASKS', 'The tasks: active, unreachable and completed.', {
-  get_tasks: MasterTasks,
-})
+export const GetTasks = list(
+  'GET_TASKS',
+  'The tasks: active, unreachable and completed.',
+  { get_tasks: MasterTasks },
+  {
+    /** Meseta only: just the tasks whose ids begin with this. */
+    id_prefix: Type.Optional(Type.String()),
+    /** Meseta only: just the tasks on the agent with this id. */
+    on_agent: Type.Optional(Type.String()),
+  },
+)
 
 export const GetRoles = list('GET_ROLES', 'Roles, their weights, frameworks and resources.', {
   get_roles: Type.Object({ roles: Type.Optional(Type.Array(Role)) }),

@@ -9,14 +9,18 @@ import type { ClusterClient } from './connection.ts'
 import { type Caution, resolveId, resolveToEnd } from './ids.ts'
 import { ignoreCodes, ignoreRefusal } from './refusals.ts'
 
-/** The registered agents. */
-export async function agentsOf(client: ClusterClient): Promise<AgentState[]> {
-  return (await client.master(GetAgents)).get_agents.agents
+/**
+ * The registered agents.
+ * @param named lets the master leave out those that do not have this host name or prefix of the id.
+ *   COMPAT(0.9.0): its masters send all.
+ */
+export async function agentsOf(client: ClusterClient, named?: string): Promise<AgentState[]> {
+  return (await client.master(GetAgents, named ? { named } : {})).get_agents.agents
 }
 
 /** The same, by id and host name. */
-export async function agentCandidates(client: ClusterClient) {
-  return (await agentsOf(client)).map((agent) => ({
+export async function agentCandidates(client: ClusterClient, named?: string) {
+  return (await agentsOf(client, named)).map((agent) => ({
     id: idOf(agent),
     names: [agent.agent_info.hostname],
     agent,
@@ -24,13 +28,19 @@ export async function agentCandidates(client: ClusterClient) {
 }
 
 /** Host names by id. */
-export async function hostNames(client: ClusterClient): Promise<Map<string, string>> {
-  return new Map((await agentsOf(client)).map((agent) => [idOf(agent), agent.agent_info.hostname]))
+export async function hostNames(
+  client: ClusterClient,
+  named?: string,
+): Promise<Map<string, string>> {
+  const agents = await agentsOf(client, named)
+  return new Map(agents.map((agent) => [idOf(agent), agent.agent_info.hostname]))
 }
 
 /** An agent by unique prefix of its id, or by its host name. */
 export async function findAgent(client: ClusterClient, given: string): Promise<AgentState> {
-  const candidates = await agentCandidates(client)
+  const matches = await agentCandidates(client, given)
+  // The error suggests a similar name.
+  const candidates = matches.length > 0 ? matches : await agentCandidates(client)
   try {
     return resolveId('agent', given, candidates).agent
   } catch (error) {
@@ -69,7 +79,7 @@ export async function agentNamed(
   given: string,
   { isFinal = false, yes = true, terminal = {} }: Partial<AgentCaution> = {},
 ) {
-  const { get_agents } = await client.master(GetAgents)
+  const { get_agents } = await client.master(GetAgents, { named: given })
   // A reinstalled host has two agents of one name, and only their states tell them apart.
   const candidate = (id: string, hostname: string, state?: string) => ({
     id,

@@ -19,9 +19,12 @@ import type { ClusterClient } from './connection.ts'
 import { type Candidate, type Caution, idsIn, notFound, resolveId, resolveToEnd } from './ids.ts'
 import { type VisibleTeams, visibleTeams } from './teams.ts'
 
-/** Active, unreachable and completed tasks. */
-export async function allTasks(client: ClusterClient): Promise<Task[]> {
-  const { get_tasks: listed } = await client.master(GetTasks)
+/**
+ * Active, unreachable and completed tasks.
+ * @param id_prefix lets the master leave out the others. COMPAT(0.9.0): its masters send all.
+ */
+export async function allTasks(client: ClusterClient, id_prefix?: string): Promise<Task[]> {
+  const { get_tasks: listed } = await client.master(GetTasks, id_prefix ? { id_prefix } : {})
   return [...listed.tasks, ...listed.unreachable_tasks, ...listed.completed_tasks]
 }
 
@@ -132,17 +135,34 @@ async function narrowFor<C extends TaskCandidate>(
   return narrow(typed, all, lacksRole ? await visibleTeams(client) : undefined)
 }
 
+/**
+ * The tasks that the operands may mean. One that begins an id as it stands needs only the tasks that
+ * begin like it. Otherwise, its meaning and the advice of an error depend on all of them.
+ */
+async function candidatesFor(client: ClusterClient, operands: readonly string[]) {
+  const [typed = '', ...others] = operands
+  // The id of `web.logs` has the instance before the dot.
+  const [prefix] = typed.split('.')
+  if (prefix && others.length === 0 && !/[/,]/.test(typed)) {
+    const alike = candidatesOf(await allTasks(client, prefix))
+    const { role } = client
+    if (isKnown(role ? withoutDefaultRole(alike, typed, role) : alike, typed)) return alike
+  }
+  return candidatesOf(await allTasks(client))
+}
+
 /** The master's tasks may also be named as FRAMEWORK/TASK. */
-async function candidatesOf(client: ClusterClient) {
+function candidatesOf(tasks: readonly Task[]) {
   const changed = ({ statuses }: Task) => statuses?.at(-1)?.timestamp ?? 0
-  const tasks = (await allTasks(client)).sort((a, b) => changed(a) - changed(b))
-  return tasks.map((task) => {
-    const label = `${task.framework_id.value}/${task.task_id.value}`
-    const role = task.resources?.[0]?.allocation_info?.role?.split('/')[0]
-    const isLive = !isTerminal(task.state)
-    const id = task.task_id.value
-    return { id, names: [label], label, ...chosenIn(task), isLive, role, task }
-  })
+  return tasks
+    .toSorted((a, b) => changed(a) - changed(b))
+    .map((task) => {
+      const label = `${task.framework_id.value}/${task.task_id.value}`
+      const role = task.resources?.[0]?.allocation_info?.role?.split('/')[0]
+      const isLive = !isTerminal(task.state)
+      const id = task.task_id.value
+      return { id, names: [label], label, ...chosenIn(task), isLive, role, task }
+    })
 }
 
 /** The record of the service or job that a task belongs to, as in `job/lab/fit`. */
@@ -164,7 +184,8 @@ export function elementOf(task: Task): { job: string; run: string; index: string
 }
 
 export async function findTask(client: ClusterClient, typed: string): Promise<Task> {
-  return resolveId('task', ...(await narrowFor(client, typed, await candidatesOf(client)))).task
+  const all = await candidatesFor(client, [typed])
+  return resolveId('task', ...(await narrowFor(client, typed, all))).task
 }
 
 /** @param caution for a command that ends the tasks: all are confirmed before it changes anything */
@@ -173,7 +194,7 @@ export async function findTasks(
   operands: readonly string[],
   caution?: Caution<Candidate>,
 ): Promise<Task[]> {
-  const all = await candidatesOf(client)
+  const all = await candidatesFor(client, operands)
   const found = new Set<Task>()
   for (const typed of idsIn(operands, all)) {
     const meant = await narrowFor(client, typed, all)
@@ -191,7 +212,7 @@ export async function findRunningTask(
   typed: string,
   part = '',
 ): Promise<Task> {
-  const all = await candidatesOf(client)
+  const all = await candidatesFor(client, [typed])
   const isMain = part === '' || part === MAIN_PART
   const [given, meant] = await narrowFor(client, typed, all)
   // A main task has not started while its init tasks run.
@@ -212,7 +233,7 @@ export async function findRunningTask(
 
 /** The master's current record of the task; undefined if the master has forgotten it. */
 export async function currentTask(client: ClusterClient, task: Task): Promise<Task | undefined> {
-  return (await allTasks(client)).find(
+  return (await allTasks(client, task.task_id.value)).find(
     ({ task_id, framework_id }) =>
       task_id.value === task.task_id.value && framework_id.value === task.framework_id.value,
   )

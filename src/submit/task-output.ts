@@ -113,7 +113,7 @@ export async function followTask(
   const untilMs = performance.now() + (options.follow ? unknownMs : 0)
   for (; ; await pause(lookMs / 2)) {
     const isLate = performance.now() >= untilMs
-    const tasks = await allTasks(client).catch((error) => {
+    const tasks = await allTasks(client, taskId).catch((error) => {
       if (isLate) throw error
     })
     const task = tasks?.find(({ task_id }) => task_id.value === taskId)

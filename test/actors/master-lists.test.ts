@@ -64,6 +64,30 @@ async function pages(
 
 const idsOf = (tasks: Task[]): string[] => tasks.map(({ task_id }) => task_id.value)
 
+test('tasks are selected by the beginning of their ids, and by their agent', async () => {
+  const { m, agent } = await busy(12)
+  const listed = async (fields: object) =>
+    idsOf(joinPages(await pages(m, { type: 'GET_TASKS', ...fields }, 2)).get_tasks.tasks)
+  assert.equal(await listed({ id_prefix: 't1' }), ['t1', 't10', 't11'])
+  assert.equal(await listed({ id_prefix: 't2', on_agent: agent.id }), ['t2'])
+  assert.equal(await listed({ on_agent: (await m.agent('b')).id }), [])
+})
+
+test('agents are selected by host name, or by the beginning of their ids', async () => {
+  const m = await masterWorld()
+  const [a, b] = [await m.agent('a'), await m.agent('b')]
+  const listed = async (named: string) => {
+    const { agents, recovered_agents } = (await m.operate({ type: 'GET_AGENTS', named })).get_agents
+    const infos = [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]
+    return infos.map(({ id }) => id.value)
+  }
+  const { hostname } = (await m.operate({ type: 'GET_AGENTS' })).get_agents.agents[1].agent_info
+  assert.equal(await listed(hostname), [b.id])
+  assert.equal(await listed(a.id.slice(0, -1)), [a.id, b.id])
+  await m.failOver()
+  assert.equal(await listed(a.id), [a.id])
+})
+
 test('the pages of every list together are the whole list', async () => {
   const { m, framework } = await busy(3)
   await m.agent('b')

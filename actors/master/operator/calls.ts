@@ -151,13 +151,13 @@ function carryOut(
         }
       })
     case 'GET_AGENTS':
-      return list({ get_agents: agentsDocument(state, may) })
+      return list({ get_agents: agentsDocument(state, may, call.named) })
     case 'GET_FRAMEWORKS':
       return listUsage(function* (usage) {
         return { get_frameworks: yield* frameworks(usage) }
       })
     case 'GET_TASKS':
-      return list({ get_tasks: tasksDocument(state, may) })
+      return list({ get_tasks: tasksDocument(state, may, call) })
     case 'GET_EXECUTORS':
       return list({ get_executors: { executors: executorsDocument(state, may) } })
     case 'GET_ROLES':

@@ -2,7 +2,12 @@
 
 import type { MasterTasks } from '../../../protocol/operator/index.ts'
 import { HELD_OFFER_MS } from '../../../protocol/operator/offers.ts'
-import type { ExecutorState, FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
+import type {
+  AgentInfo,
+  ExecutorState,
+  FrameworkInfo,
+  FrameworkState,
+} from '../../../protocol/v1/index.ts'
 import type { InverseOffer } from '../../../protocol/v1/offer.ts'
 import { merge, none, type Resources } from '../../../src/resources/index.ts'
 import { entries } from '../../../src/runtime/paging/index.ts'
@@ -26,10 +31,15 @@ import type { Tally, Usage } from '../books/surveys.ts'
 import { inverseOfferDocument } from '../offers/inverse-offers.ts'
 
 /** GET_AGENTS, whole or in pages. */
-export function agentsDocument(state: MasterState, may: May) {
+export function agentsDocument(state: MasterState, may: May, named?: string) {
+  const isMeant = ({ id, hostname }: AgentInfo) =>
+    named === undefined || hostname === named || id?.value.startsWith(named)
+  const agents = state.agents.values().filter(({ info }) => isMeant(info))
   return {
-    agents: entries(state.agents.values(), (each) => seenAgent(agentDocument(state, each), may)),
-    recovered_agents: awaitedAgents(state).map((info) => seenInfo(info, may)),
+    agents: entries(agents, (each) => seenAgent(agentDocument(state, each), may)),
+    recovered_agents: awaitedAgents(state)
+      .filter(isMeant)
+      .map((info) => seenInfo(info, may)),
   }
 }
 
@@ -164,9 +174,18 @@ function* mergeAll(tallies: Iterable<Tally>): Generator<void, Resources> {
   return all
 }
 
-export function tasksDocument(state: MasterState, may: May): MasterTasks {
+export function tasksDocument(
+  state: MasterState,
+  may: May,
+  { id_prefix = '', on_agent }: { readonly id_prefix?: string; readonly on_agent?: string } = {},
+): MasterTasks {
+  const isMeant = ({ task_id, agent_id }: Task) =>
+    task_id.value.startsWith(id_prefix) && (on_agent === undefined || agent_id.value === on_agent)
   const seen = (tasks: readonly Task[]) =>
-    tasks.filter((task) => may('view_tasks', task.user) && may('use_role', allocatedRole(task)))
+    tasks.filter(
+      (task) =>
+        isMeant(task) && may('view_tasks', task.user) && may('use_role', allocatedRole(task)),
+    )
   const frameworks = [...state.frameworks.values()]
   const ended = [...state.completedFrameworks.values()].reverse()
   return {

@@ -311,4 +311,27 @@ test("a member's short names are in --role, else in her default team, even if sh
   assert.is(await find('shop/db-0', 'shop', ...all), 'shop~db-0-1a790bac')
 })
 
+test('the master lists all tasks only for a name that begins no id as it stands', async () => {
+  const ids = ['web-0-1a790bac', 'web-0-1a790bac.logs', 'db-0-2b790bac', 'shop~db-0-3c790bac']
+  const tasks = ids.map((value) => ({
+    task_id: { value },
+    framework_id: { value: 'f' },
+    state: 'TASK_RUNNING',
+  }))
+  const find = async (typed: string, role = '') => {
+    const sizes: number[] = []
+    const master = async (_call: unknown, { id_prefix = '' }) => {
+      const listed = tasks.filter(({ task_id }) => task_id.value.startsWith(id_prefix))
+      sizes.push(listed.length)
+      return { get_tasks: { tasks: listed, unreachable_tasks: [], completed_tasks: [] } }
+    }
+    const found = await findRunningTask({ master, role } as unknown as ClusterClient, typed)
+    return [found.task_id.value, sizes]
+  }
+  assert.equal(await find('web'), [ids[0], [2]])
+  assert.equal(await find('web.logs'), [ids[1], [2]])
+  assert.equal(await find('shop/db'), [ids[3], [4]])
+  assert.equal(await find('db', 'shop'), [ids[3], [1, 4]])
+})
+
 test.run()

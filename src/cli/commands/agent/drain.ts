@@ -60,7 +60,7 @@ const drain = clusterCommand({
 
 /** Instances with storage wait for their host, unless somebody moves them. */
 async function storageAdvice(client: ClusterClient, id: string, gone: boolean): Promise<string[]> {
-  const agents = (await agentsOf(client)).filter((agent) => idOf(agent) === id)
+  const agents = (await agentsOf(client, id)).filter((agent) => idOf(agent) === id)
   const moves = volumesOf(agents).flatMap(({ id }) => {
     const [storage, instance] = [storageOfVolume(id), instanceOfVolume(id)]
     return storage ? `storage move ${storage}` : instance ? `service move ${instance}` : []

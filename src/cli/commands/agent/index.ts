@@ -77,7 +77,8 @@ const info = clusterCommand({
     const agent = await findAgent(client, operands[0]!)
     if (options.output === 'json') return terminal.out(renderJson(agent))
     if (options.output === 'name') return terminal.out(`${idOf(agent)}\n`)
-    const { get_tasks } = await client.master(GetTasks)
+    const { get_tasks } = await client.master(GetTasks, { on_agent: idOf(agent) })
+    // COMPAT(0.9.0): its masters send all.
     const running = get_tasks.tasks.filter(({ agent_id }) => agent_id.value === idOf(agent))
     printFacts(terminal, [
       ['id', idOf(agent)],

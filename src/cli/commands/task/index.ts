@@ -112,7 +112,7 @@ const info = clusterCommand({
     const failed_check = await failedCheckOf(client, task)
     if (options.output === 'json')
       return terminal.out(renderJson({ ...task, ...(failed_check && { failed_check }) }))
-    const hosts = await hostNames(client)
+    const hosts = await hostNames(client, task.agent_id.value)
     const usage = await usageText(client, task)
     const used = usageOf(task)
     printFacts(terminal, [
