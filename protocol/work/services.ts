@@ -15,6 +15,7 @@ import { former_defaults, identified, name, Table, WorkTask } from './fields.ts'
 import { GetInstancePorts } from './ports.ts'
 import { NodeProblems } from './problems.ts'
 import { failureFields, reasons } from './reasons.ts'
+import { selectionFields, total } from './selection.ts'
 
 const deployment = Type.Object({
   /** From 1. */
@@ -145,13 +146,14 @@ export const GetServices = list(
   {
     get_services: Type.Object({
       services: Type.Array(ServiceState),
+      total,
       /** Up to 100 of those with routes, if no proxy has asked for the routes lately. */
       without_proxy: Type.Optional(Type.Array(Type.String())),
       // COMPAT(0.9.0): its schedulers leave this out, and refuse documents with `project_networks`.
       has_networks: Type.Optional(Type.Boolean()),
     }),
   },
-  { with_metrics: Type.Optional(Type.Boolean()) },
+  { with_metrics: Type.Optional(Type.Boolean()), ...selectionFields },
 )
 
 const endedTask = Type.Object({

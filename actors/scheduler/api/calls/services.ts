@@ -55,6 +55,7 @@ import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
 import { existing } from '../needs.ts'
 import { accessOf } from '../network-access.ts'
+import { select } from '../selection.ts'
 
 const UNRESTORED_MAX = 1000
 
@@ -62,7 +63,7 @@ type Elsewhere = 'REMOVE_SERVICE' | `${string}_STORAGE`
 type Types = Exclude<(typeof workServiceCalls)[number]['name'], Elsewhere>
 
 export const serviceCalls: Handlers<ServicesState, Types> = {
-  GET_SERVICES(state, { with_metrics }, answer, caller) {
+  GET_SERVICES(state, { with_metrics, ...selection }, answer, caller) {
     whenFresh(state, serviceWorkloads(state), () => {
       const visible = visibleServices(state, caller)
       const describe = (each: ServiceWorkload) => {
@@ -72,7 +73,8 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
       const records = visible.map(({ document }) => document)
       answer.listed({
         get_services: {
-          services: entries(visible, describe),
+          services: entries(select(visible, selection), describe),
+          total: visible.length,
           ...withoutProxy(state, records),
           has_networks: true,
         },
