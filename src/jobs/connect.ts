@@ -1,5 +1,11 @@
 /** Connects a program to the scheduler of jobs. */
-import { GetSubmission, KEY_LENGTH_MAX, type Submission } from '../../protocol/work/index.ts'
+import {
+  GetSubmission,
+  KEY_LENGTH_MAX,
+  type RefusalDetails,
+  type Submission,
+} from '../../protocol/work/index.ts'
+import { CommandError } from '../base/command-error.ts'
 import { clientOf } from '../cluster/connection.ts'
 import { configured } from '../framework/asking.ts'
 import { type ClusterOptions, clusterOf } from '../framework/connect.ts'
@@ -10,6 +16,7 @@ import { packJob } from '../submit/pack-job.ts'
 import { explainOld, submitRun } from '../submit/runs.ts'
 import { type JobInput, readJobInput } from '../workloads/job-input.ts'
 import { ROLE, ROLE_TAKES } from '../workloads/task-spec.ts'
+import { aFlag, aNumber, anything, aText, checkOptions } from './options.ts'
 import { Run } from './run.ts'
 import { asCallError, invalid, Session } from './session.ts'
 
@@ -37,7 +44,7 @@ export interface SubmitOptions {
 export interface SubmittedRun extends Run {
   /** The key was known, so this is the run of an earlier submission. */
   readonly isRepeated: boolean
-  /** What may keep it from running, such as a secret that is not set. */
+  /** Faults of the job, such as a secret that is not set. `status()` tells if it finds no room. */
   readonly warnings: readonly string[]
 }
 
@@ -66,6 +73,16 @@ export interface JobsClient extends AsyncDisposable {
  * console.log(await run.output())
  */
 export async function connectJobs(options: JobsConnectOptions = {}): Promise<JobsClient> {
+  checkOptions('connectJobs', options, {
+    role: aText,
+    timeoutMs: aNumber,
+    tracing: aFlag,
+    servers: anything,
+    credentialsFile: anything,
+    tls: anything,
+    cluster: anything,
+    ports: anything,
+  })
   const { role = '', timeoutMs = 60_000, tracing } = options
   if (role !== '' && !ROLE.test(role)) throw invalid(`role: '${role}' must be ${ROLE_TAKES}`)
   const { ports, cluster } = clusterOf({ ...configured(options), ...options })
@@ -85,9 +102,14 @@ export async function connectJobs(options: JobsConnectOptions = {}): Promise<Job
 async function submit(
   session: Session,
   job: NamedJob,
-  { key, overwrite = false }: SubmitOptions,
+  options: SubmitOptions,
   trace: ReturnType<typeof traceOf>,
 ): Promise<SubmittedRun> {
+  checkOptions('submit', options, { key: anything, overwrite: aFlag })
+  const { key, overwrite = false } = options
+  const misplaced = ['key', 'overwrite'].find((name) => Object.hasOwn(Object(job), name))
+  if (misplaced !== undefined)
+    throw invalid(`${misplaced} goes into the second argument, as in submit(job, { ${misplaced} })`)
   const read = readJobInput(job)
   if (!read.ok) throw invalid(read.error)
   const { name } = read.value
@@ -97,13 +119,23 @@ async function submit(
   const { document, files } = await packJob(name, read.value, hasKey).catch(asCallError)
   const request = { name, document, overwrite, ...(hasKey && { key }), ...trace }
   const { submission, isRepeated, changes } = await session[hasKey ? 'repeat' : 'once']((client) =>
-    submitRun(client, request, files),
+    submitRun(client, request, files).catch((error) => explainNameInUse(error, name)),
   )
   const { run } = submission
   if (run?.state === 'skipped')
     throw new CallError('CONFLICT', runSentence(name, run), "Use overlap: 'wait' to queue it.")
   const warnings = changes.flatMap((change) => change.warnings ?? [])
   return Object.assign(runOf(session, submission, name), { isRepeated, warnings })
+}
+
+/** The scheduler's advice names a flag of the command. */
+function explainNameInUse(error: unknown, name: string): never {
+  const details: RefusalDetails = error instanceof CommandError ? error.details : {}
+  const [first, ...more] = details.refusals ?? []
+  if (first?.code !== 'NAME_IN_USE' || more.length > 0) throw error
+  const problem = `the job ${name} exists, and was applied or has a schedule or storage`
+  const advice = 'Choose another name, or replace its document with { overwrite: true }.'
+  throw new CallError('CONFLICT', problem, advice, { ...details })
 }
 
 async function find(session: Session, key: string): Promise<Run | undefined> {

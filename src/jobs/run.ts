@@ -21,12 +21,24 @@ import {
 import { findSandbox, lastOutput } from '../submit/sandboxes.ts'
 import { type JobInput, readRunSettings } from '../workloads/job-input.ts'
 import {
+  causeFilter,
   ERROR_LINES,
   hasEnded,
   RunError,
   type RunResult,
   resultOf,
 } from '../workloads/run-result.ts'
+import {
+  aFunction,
+  anIndex,
+  aSignal,
+  aStream,
+  aTaskState,
+  aText,
+  checkOptions,
+  checkValue,
+  someIndexes,
+} from './options.ts'
 import { asCallError, invalid, type Session } from './session.ts'
 
 export interface WaitOptions {
@@ -68,7 +80,9 @@ export class Run {
   }
 
   /** Resolves when all its tasks have finished. Rejects with a RunError if it ends otherwise. */
-  async wait({ onProgress, signal }: WaitOptions = {}): Promise<RunResult> {
+  async wait(options: WaitOptions = {}): Promise<RunResult> {
+    checkOptions('wait', options, { onProgress: aFunction, signal: aSignal })
+    const { onProgress, signal } = options
     const stop = AbortSignal.any([this.#session.closed, ...(signal ? [signal] : [])])
     stop.throwIfAborted()
     const aborted = Promise.withResolvers<never>()
@@ -83,7 +97,9 @@ export class Run {
   }
 
   /** Begins to stop it, or only the tasks with these indexes. A run that has ended stays as it is. */
-  async stop({ indexes }: { readonly indexes?: readonly number[] } = {}): Promise<void> {
+  async stop(options: { readonly indexes?: readonly number[] } = {}): Promise<void> {
+    checkOptions('stop', options, { indexes: someIndexes })
+    const { indexes } = options
     if (indexes?.length === 0) return
     const stop_run = { ...this.#run, ...(indexes && { indexes: [...indexes] }) }
     try {
@@ -103,17 +119,21 @@ export class Run {
   }
 
   /** The last attempt of each task that has started, with its item, host, exit code and usage. */
-  tasks(filter: TaskFilter = {}): Promise<RunTask[]> {
+  async tasks(filter: TaskFilter = {}): Promise<RunTask[]> {
+    checkOptions('tasks', filter, { index: anIndex, state: aTaskState })
     return this.#session.repeat((client) => listRunTasks(client, this.#run, filter))
   }
 
   /** What a task has printed so far. */
   async output(index = 0, stream: 'stdout' | 'stderr' = 'stdout'): Promise<string> {
+    checkValue('stream', stream, aStream)
     return new TextDecoder().decode(await this.read(index, stream))
   }
 
   /** A file in the sandbox of a task. */
   async read(index: number, path: string): Promise<Uint8Array> {
+    checkValue('index', index, anIndex)
+    checkValue('path', path, aText)
     const inside = posix.normalize(path)
     if (/^(?:\/|\.\.(?:\/|$))/.test(inside)) throw invalid(`${path} is not inside the sandbox`)
     const [task] = await this.tasks({ index })
@@ -122,7 +142,11 @@ export class Run {
     return this.#session.repeat(async (client) => {
       const sandbox = await findSandbox(client, task)
       const call = followCall({ client, agentId: sandbox.agentId })
-      return buffer(readParts(call, { path: posix.join(sandbox.path, inside) }))
+      return buffer(readParts(call, { path: posix.join(sandbox.path, inside) })).catch((error) => {
+        if (codeOf(error) !== 'NOT_FOUND') throw error
+        const advice = 'Give the path of a file in its sandbox. results() copies directories.'
+        throw new CallError('NOT_FOUND', `task ${index} of ${this.id} has no file ${path}`, advice)
+      })
     })
   }
 
@@ -131,6 +155,7 @@ export class Run {
    * on what it has left out or replaced. Rejects with RESULTS_INCOMPLETE if it could not copy them all.
    */
   async results(directory: string): Promise<string[]> {
+    checkValue('directory', directory, aText)
     if (!hasEnded(await this.status()))
       throw new CallError('CONFLICT', `${this.id} has not ended`, 'Wait for it first.')
     const tasks = await this.tasks()
@@ -148,8 +173,8 @@ export class Run {
       return end ?? asCallError(error)
     })
     if (run.state === 'finished') return resultOf(run)
-    const [first] = 'failed_tasks' in run ? (run.failed_tasks ?? []) : []
-    const [task] = (first && (await unlessMissing(this.tasks({ index: first.index })))) ?? []
+    const filter = 'tasks' in run ? causeFilter(run as RunState) : undefined
+    const [task] = (filter && (await unlessMissing(this.tasks(filter)))) ?? []
     const output = task && (await lastOutput(this.#session.client, task, ERROR_LINES))
     throw new RunError(run, task, output)
   }

@@ -21,7 +21,8 @@ export async function packJob(
   { document, list, send }: ReadJob,
   isReproducible: boolean,
 ): Promise<PackedJob> {
-  const archive = send.length > 0 ? archiveOf(send, '', { isReproducible }) : undefined
+  const archive =
+    send.length > 0 ? archiveOf(send, '', { isReproducible, option: 'send' }) : undefined
   const job = { [name]: withArchive(document, archive) }
   const packed = await packFiles(withSourcesFrom({ job }, process.cwd()))
   const files = [archive, list, ...packed.files.map(([, file]) => file)]

@@ -61,7 +61,9 @@ export async function submitRun(
   // COMPAT(0.9.0): its schedulers lack SUBMIT_RUN, so only submissions that need that call use it.
   if (request.key === undefined && request.traceparent === undefined)
     return applyAndStart(client, request)
-  const answer = await callScheduler(client, SubmitRun, { submit_run: request }).catch(explainOld)
+  const answer = await callScheduler(client, SubmitRun, { submit_run: request })
+    .catch(explainOld)
+    .catch(explainTakenKey)
   const { submission, is_repeated, changes, warnings } = answer.submit_run
   return { submission, isRepeated: is_repeated, changes: withFindings(changes, warnings) }
 }
@@ -85,6 +87,13 @@ async function applyAndStart(client: ClusterClient, request: RunRequest): Promis
   }
   const { run } = (await callScheduler(client, StartJob, { start_job })).start_job
   return { submission: { id: run.id, state: run.state, run }, isRepeated: false, changes }
+}
+
+/** The usual advice for a conflict is to wait and try again. */
+function explainTakenKey(error: unknown): never {
+  if (!(error instanceof CommandError) || error.details.is_key_taken !== true) throw error
+  const { code, message, details } = error
+  throw new CommandError(code, message, 'Use a new key for other work.', { details })
 }
 
 /** COMPAT(0.9.0): its schedulers refuse the calls about keys as unknown. */

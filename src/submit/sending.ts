@@ -84,16 +84,17 @@ interface Entry {
  * others their names. Links are followed, because their targets are not on the agents.
  * @param excluded a directory to leave out
  * @param isReproducible it has no times and owners, so that a fresh copy of the files has the same address
+ * @param option begins each error
  * @throws CommandError USAGE
  */
 export function archiveOf(
   paths: readonly string[],
   excluded: string,
-  { isReproducible = false } = {},
+  { isReproducible = false, option = '--send' } = {},
 ): FileToSend {
   const stage = mkdtempSync(join(tmpdir(), 'meseta-send-'))
   try {
-    const entries = entriesOf(paths, excluded === '' ? [stage] : [stage, resolve(excluded)])
+    const entries = entriesOf(paths, excluded === '' ? [stage] : [stage, resolve(excluded)], option)
     const names = [...entries.keys()].sort()
     for (const name of names) {
       const { source, stats } = entries.get(name) as Entry
@@ -110,10 +111,10 @@ export function archiveOf(
     return fileToSend(
       gzipQuickly(tar(stage, names, isReproducible ? WITHOUT_OWNERS : []), SENT_FILE_BYTES_MAX),
       'meseta-files.tar.gz',
-      '--send',
+      option,
     )
   } catch (error) {
-    throw error instanceof CommandError ? error : usage(`--send: ${(error as Error).message}`)
+    throw error instanceof CommandError ? error : usage(`${option}: ${(error as Error).message}`)
   } finally {
     rmSync(stage, { recursive: true, force: true })
   }
@@ -127,40 +128,44 @@ export function withArchive(document: JobDocument, archive: FileToSend | undefin
 }
 
 /** By their paths in the sandbox. */
-function entriesOf(paths: readonly string[], excluded: readonly string[]): Map<string, Entry> {
+function entriesOf(
+  paths: readonly string[],
+  excluded: readonly string[],
+  option: string,
+): Map<string, Entry> {
   const entries = new Map<string, Entry>()
   let bytes = 0
   const add = (source: string, name: string, above: readonly string[]) => {
     const stats = statSync(source, { throwIfNoEntry: false })
-    if (stats === undefined) throw usage(`--send: ${source} does not exist`)
+    if (stats === undefined) throw usage(`${option}: ${source} does not exist`)
     if (!stats.isFile() && !stats.isDirectory())
-      throw usage(`--send: ${source} is not a file or a directory`)
+      throw usage(`${option}: ${source} is not a file or a directory`)
     if (name === 'stdout' || name === 'stderr')
-      throw usage(`--send: ${source} would replace the output of the tasks; rename it`)
+      throw usage(`${option}: ${source} would replace the output of the tasks; rename it`)
     const other = entries.get(name)?.source
     if (other !== undefined && resolve(other) !== resolve(source))
-      throw usage(`--send: ${other} and ${source} would both be ${name} in the sandbox`)
+      throw usage(`${option}: ${other} and ${source} would both be ${name} in the sandbox`)
     if (other === undefined) bytes += stats.size
     if (bytes > PLAIN_BYTES_MAX)
       throw tooLarge(
-        `--send: with what their links lead to, the files have more than ${PLAIN_BYTES_MAX / mebibyte} MiB; the limit is ${SENT_FILE_BYTES_MAX / mebibyte} MiB after compression`,
+        `${option}: with what their links lead to, the files have more than ${PLAIN_BYTES_MAX / mebibyte} MiB; the limit is ${SENT_FILE_BYTES_MAX / mebibyte} MiB after compression`,
       )
     if (name !== '') entries.set(name, { source, stats })
     if (!stats.isDirectory()) return
     const real = realpathSync(source)
-    if (above.includes(real)) throw usage(`--send: ${source} is a link to a directory above it`)
+    if (above.includes(real)) throw usage(`${option}: ${source} is a link to a directory above it`)
     for (const child of readdirSync(source)) {
       if (!excluded.includes(resolve(source, child)))
         add(join(source, child), join(name, child), [...above, real])
     }
   }
   for (const path of paths) {
-    if (path === '') throw usage('--send: the path is empty')
+    if (path === '') throw usage(`${option}: the path is empty`)
     const inside = relative('.', path)
     const isOutside = isAbsolute(path) || inside.split('/')[0] === '..'
     add(path, isOutside ? basename(resolve(path)) : inside, [])
   }
-  if (entries.size === 0) throw usage('--send: there are no files to send')
+  if (entries.size === 0) throw usage(`${option}: there are no files to send`)
   return entries
 }
 

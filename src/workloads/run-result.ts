@@ -27,12 +27,19 @@ export function resultOf(run: RunResult): RunResult {
   return withoutUndefined({ id, number, state, begun, ended, progress, failures, usage })
 }
 
+/** Selects the tasks whose first one explains a run's error. A run that was stopped or ran out of time may have no failed one. */
+export function causeFilter({
+  failed_tasks: [failed] = [],
+}: RunState): Partial<Pick<RunTask, 'index' | 'state'>> {
+  return failed === undefined ? { state: 'stopped' } : { index: failed.index }
+}
+
 /** A run has ended, and not all of its tasks have finished. */
 export class RunError extends Error {
   /** `RUN_STOPPED`: it was stopped, missed or skipped. */
   readonly code: 'RUN_FAILED' | 'RUN_STOPPED'
   readonly run: RunResult
-  /** The first task that has failed for good, if there is one. */
+  /** The first task that has failed for good, or else the first that was stopped. */
   readonly task: FailedTask | undefined
   /** The last lines of that task. Empty if its agent did not answer. */
   readonly stdout: readonly string[]
@@ -58,11 +65,11 @@ function messageOf(
   task: FailedTask | undefined,
   output: LastOutput | undefined,
 ): string {
-  const ending = state === 'failed' ? 'failed' : `was ${state}`
+  const ending = state === 'failed' ? 'failed' : reason ? 'did not finish' : `was ${state}`
   const lines = [`run ${id} ${ending}${reason ? `: ${reason}` : ''}`]
   if (task !== undefined && progress?.count !== 1) {
     const item = task.item === undefined ? '' : ` (${task.item})`
-    lines.push(`task ${task.index}${item} on ${task.hostname}: ${task.reason}`)
+    lines.push(`task ${task.index}${item} on ${task.hostname}: ${task.reason ?? 'stopped'}`)
   }
   const last = output?.stderr.length ? output.stderr : (output?.stdout ?? [])
   return [...lines, ...last.map((line) => `  ${line}`)].join('\n')

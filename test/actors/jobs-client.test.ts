@@ -86,13 +86,69 @@ test('a key tells how its run ended after its job is gone, and refuses another j
   await stop()
 })
 
+test('the refusal of a key says what differs, and does not advise waiting', async () => {
+  const { jobs, settle, failureOf, stop } = await start()
+  const job = { name: 'a', command: 'true', env: { A: 1 } }
+  await settle(jobs.submit(job, { key: 'k' }))
+  const error = await failureOf(jobs.submit({ ...job, name: 'b', mem: 64 }, { key: 'k' }))
+  assert.match(error.message, /which differs in mem, name\.$/)
+  assert.is(error.advice, 'Use a new key for other work.')
+  await stop()
+})
+
 test('a stored job keeps its document, unless the program overwrites it', async () => {
   const { w, jobs, settle, failureOf, stop } = await start()
   await w.apply({ job: { backup: { command: 'true', schedule: '0 3 * * *' } } })
   const job = { name: 'backup', command: 'sleep 1' }
-  for (const key of [undefined, 'k'])
-    assert.is((await failureOf(jobs.submit(job, { key }))).details.refusals[0].code, 'NAME_IN_USE')
+  for (const key of [undefined, 'k']) {
+    const { code, advice, details } = await failureOf(jobs.submit(job, { key }))
+    assert.equal([code, details.refusals[0].code], ['CONFLICT', 'NAME_IN_USE'])
+    assert.match(advice, '{ overwrite: true }')
+  }
   await settle(jobs.submit(job, { key: 'k', overwrite: true }))
+  await stop()
+})
+
+test('a wrong option is refused, and neither starts nor stops anything', async () => {
+  const { w, jobs, settle, failureOf, stop } = await start()
+  const job = { name: 'a', command: 'sleep 1000', count: 2 }
+  const run = await settle(jobs.submit(job))
+  for (const [call, problem] of [
+    [() => jobs.submit(job, { Key: 'k' }), 'submit has no option Key; did you mean key?'],
+    [() => jobs.submit(job, 'k'), 'the options of submit must be an object'],
+    [() => jobs.submit(job, { key: null }), 'key must be a text'],
+    [() => jobs.submit(job, { overwrite: 'no' }), 'overwrite must be true or false'],
+    [() => jobs.submit({ ...job, key: 'k' }), 'key goes into the second argument'],
+    [() => jobs.submit({ ...job, send: 'missing' }), /^send: missing does not exist/],
+    [() => run.stop({ index: 1 }), 'did you mean indexes?'],
+    [() => run.stop([1]), 'the options of stop must be an object'],
+    [() => run.stop({ indexes: 0 }), 'indexes must be an array'],
+    [() => run.stop({ indexes: null }), 'indexes must be an array'],
+    [() => run.wait({ timeoutMs: 1 }), 'it takes onProgress, signal'],
+    [() => run.tasks({ state: 'done' }), 'state must be one of'],
+    [() => run.tasks({ indexes: [1] }), 'tasks has no option indexes'],
+    [() => run.retry({ memory: 1 }), 'is called mem'],
+    [() => run.output(0, 'err'), 'stream must be one of stdout, stderr'],
+    [() => run.read('out.txt'), 'index must be a whole number'],
+    [() => connectJobs({ ports: w.world.ports('other'), rol: 'lab' }), 'did you mean role?'],
+  ]) {
+    const { code, message } = await failureOf(call())
+    assert.is(code, 'USAGE', message)
+    assert.match(message, problem)
+  }
+  await w.until(async () => (await settle(run.status())).progress.running === 2)
+  assert.is((await w.call({ type: 'GET_JOBS' })).get_jobs.jobs[0].last.id, run.id)
+  const { message } = await failureOf(run.read(0, 'missing'))
+  assert.is(message, `task 0 of ${run.id} has no file missing`)
+  await stop()
+})
+
+test('the error of a run that is out of time has a task that has not finished', async () => {
+  const { jobs, settle, failureOf, stop } = await start()
+  const job = { name: 'a', command: 'sleep 40', count: 2, parallelism: 1, time_limit: 60 }
+  const { code, task, message } = await failureOf((await settle(jobs.submit(job))).wait())
+  assert.equal([code, task.index], ['RUN_FAILED', 1])
+  assert.not.match(message, 'undefined')
   await stop()
 })
 

@@ -7,6 +7,7 @@ import { CallError } from '../../../src/runtime/index.ts'
 import type { FollowCall } from '../../../src/sandbox/sandbox-file.ts'
 import { lastLines, searchSandbox } from '../../../src/sandbox/task-files.ts'
 import {
+  causeFilter,
   ERROR_LINES,
   type LastOutput,
   RunError,
@@ -39,16 +40,14 @@ export async function endingOf(
   return { error: new RunError(run, task, output) }
 }
 
-/** The first task that has failed for good. A run that was stopped or ran out of time may have none. */
 async function unfinishedTask(
   scheduler: Scheduler,
   { name, run }: Submission,
 ): Promise<RunTask | undefined> {
-  const first = run?.failed_tasks?.[0] ?? run?.tasks[0]
-  if (name === undefined || run === undefined || first === undefined) return undefined
-  const get_run_tasks = { name, run: run.number, id: run.id, index: first.index }
+  if (name === undefined || run === undefined) return undefined
+  const get_run_tasks = { name, run: run.number, id: run.id, ...causeFilter(run) }
   const { tasks } = (await scheduler.once(GetRunTasks, { get_run_tasks })).get_run_tasks
-  return tasks.find(({ state }) => state !== 'finished')
+  return tasks[0]
 }
 
 async function lastOutput(scheduler: Scheduler, task: RunTask): Promise<LastOutput | undefined> {

@@ -18,7 +18,13 @@ import { conflict, invalid, notFound } from '../../core/reasons.ts'
 import { whenSaved } from '../../core/state.ts'
 import { isStopping, type Job, type Keyed, type Run } from '../../jobs/job.ts'
 import { digestOf, hashOfKey } from '../../jobs/keys.ts'
-import { KEYS_MAX, scopeOf, serviceRecordOf, topicOf } from '../../jobs/submissions.ts'
+import {
+  KEYS_MAX,
+  type ListedRun,
+  scopeOf,
+  serviceRecordOf,
+  topicOf,
+} from '../../jobs/submissions.ts'
 import { type JobsState, type JobWorkload, jobOf } from '../../jobs/workload.ts'
 import { maySee } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
@@ -83,7 +89,8 @@ export function submitRun(
   if (problem !== undefined) return void answer.refused(invalid(problem))
   const role = scopeOf(name)
   if (key !== undefined) {
-    if (submissions.knows(hashOfKey(role, key))) return void repeat(state, request, key, answer)
+    if (submissions.knows(hashOfKey(role, key)))
+      return void repeat(state, request, key, answer, caller)
     if (submissions.size >= KEYS_MAX) return void answer.refused(noRoomForKeys())
     if (since * 1000 < restoredMs) {
       submissions.refuse(
@@ -91,7 +98,7 @@ export function submitRun(
         key,
         'a backup was restored: it may have run, and its result is unknown',
       )
-      return void repeat(state, request, key, answer)
+      return void repeat(state, request, key, answer, caller)
     }
   }
   const refusal = refusalOfRun(name, jobOf(state, name)?.document, after)
@@ -140,23 +147,45 @@ function problemOf({ document, key, owner }: Request): string | undefined {
   return owner && key === undefined ? 'a run with an owner needs a key' : undefined
 }
 
-function repeat(state: JobsState, request: Request, key: string, answer: Answer): void {
+function repeat(
+  state: JobsState,
+  request: Request,
+  key: string,
+  answer: Answer,
+  caller: Caller | undefined,
+): void {
   const { submissions } = state
   const hash = hashOfKey(scopeOf(request.name), key)
-  const { digest } = submissions.listed(hash)?.run.keyed ?? submissions.former.get(hash) ?? {}
+  const listed = submissions.listed(hash)
+  const { digest } = listed?.run.keyed ?? submissions.former.get(hash) ?? {}
   const submission = { ...submissionOf(state, hash), key }
   const { id } = submission
-  const problem = `The key ${JSON.stringify(key)} belongs to ${id}, which was submitted with another name, document or files. Use a new key for other work.`
   whenStored(state, [hash], () => {
     if (digest === undefined || digest === digestOfRequest(request))
-      answer.done({ submit_run: { submission, is_repeated: true, changes: [], warnings: [] } })
-    else
-      answer.refused({
-        ...failure('CONFLICT', { problem, is_key_taken: true, ...defined({ id }) }),
-        // The catalogue would cut the advice short.
-        message: problem,
+      return void answer.done({
+        submit_run: { submission, is_repeated: true, changes: [], warnings: [] },
       })
+    const isVisible = listed !== undefined && maySee(caller, existing(listed.workload))
+    const what =
+      (isVisible && differences(listed, request).join(', ')) || 'its name, document or files'
+    const problem = `The key ${JSON.stringify(key)} belongs to ${id}, which differs in ${what}.`
+    answer.refused({
+      ...failure('CONFLICT', { problem, is_key_taken: true, ...defined({ id }) }),
+      // The catalogue would cut a long message short.
+      message: problem,
+    })
   })
+}
+
+function differences({ workload, run }: ListedRun, { name, document }: Request): string[] {
+  const stored: Readonly<Record<string, unknown>> = {
+    ...run.document,
+    name: workload.document.name,
+  }
+  const given: Readonly<Record<string, unknown>> = { ...document, name }
+  return Object.keys({ ...stored, ...given })
+    .filter((field) => sortedJson(stored[field]) !== sortedJson(given[field]))
+    .map((field) => (field === 'fetch' ? 'the files that it is sent or fetches' : field))
 }
 
 function noRoomForKeys(): Failure {
@@ -176,14 +205,18 @@ function keyedOf({ workloads }: JobsState, request: Request, key: string): Keyed
   }
 }
 
-/** It does not depend on the order of fields. */
 function digestOfRequest({ name, document, env = {}, after, owner }: Request): string {
+  const who = owner && { ...owner, lease: undefined }
+  return digestOf(sortedJson([name, document, env, after, who]))
+}
+
+/** It does not depend on the order of fields. */
+function sortedJson(whole: unknown): string {
   const sorted = (_: string, value: unknown) =>
     isTable(value)
       ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
       : value
-  const who = owner && { ...owner, lease: undefined }
-  return digestOf(JSON.stringify([name, document, env, after, who], sorted))
+  return JSON.stringify(whole, sorted)
 }
 
 /** Every list of runs shows it, as in `for order/17 of shop`. */

@@ -195,11 +195,11 @@ export const runCommand = command({
       const awaited = await checkDependencies(client, dependencies, terminal)
       const { overwrite, leave_storage } = options
       const work = { packed, inputs, starts, after: awaited, isFile, overwrite, leave_storage }
-      const { changes, runs } = await (isOneRun
+      const { changes, runs, isUnlisted } = await (isOneRun
         ? submitOne(client, work, key)
         : applyAll(client, work))
       if (options.print_id) noteWarnings(changes, terminal)
-      else if (options.output !== 'json')
+      else if (options.output !== 'json' && !isUnlisted)
         terminal.out(renderChanges(changes, options.output, terminal))
       const started: RunId[] = []
       const ids = new Map<string, string | undefined>()
@@ -312,6 +312,8 @@ interface Started {
 interface Submitted {
   readonly changes: readonly AnsweredChange[]
   readonly runs: Iterable<Started> | AsyncIterable<Started>
+  /** Only the key of the run is left, so its job may be gone. */
+  readonly isUnlisted?: boolean
 }
 
 async function submitOne(client: ClusterClient, work: Work, key: string): Promise<Submitted> {
@@ -344,6 +346,7 @@ async function submitOne(client: ClusterClient, work: Work, key: string): Promis
   return {
     changes: isRepeated ? [unchanged] : await withWarnings(client, packed.documents, changes),
     runs: [{ name, submission, isRepeated }],
+    isUnlisted: submission.run === undefined,
   }
 }
 
