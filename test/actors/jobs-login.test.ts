@@ -87,6 +87,31 @@ test('only somebody who has all rights of the login can give it to a service', a
   await w.stop()
 })
 
+test('the login outlasts the member who gave it, within the limits of her team', async () => {
+  const w = await start()
+  const admin = async (type, fields) => {
+    const call = { type, [type.toLowerCase()]: fields }
+    assert.is((await w.request(subjects('meseta').masterCall, call))?.error, undefined)
+    await w.world.advance(10_000)
+  }
+  await admin('ADD_TEAM', { name: 'shop', settings: {} })
+  await admin('ADD_MEMBER', { team: 'shop', name: 'eva' })
+  const task = principalOfTask({ role: 'shop', user: 'team-shop', jobs: true })
+  const work = { service: { a: { ...short, count: 0, login: 'jobs' } } }
+  assert.is((await ask(w, 'eva', 'APPLY_WORK', { work })).error, undefined)
+  await admin('REMOVE_MEMBER', { team: 'shop', name: 'eva' })
+  const refusal = async (login, fields = {}) => {
+    const document = { ...short, ...fields }
+    return (await ask(w, login, 'SUBMIT_RUN', { name: 'shop/fit', document })).error
+  }
+  assert.is((await refusal('eva')).code, 'DENIED')
+  assert.is(await refusal(task), undefined)
+  const { details } = await refusal(task, { cap_add: 'SYS_ADMIN', image: 'docker://a' })
+  assert.is(details.refusals[0].code, 'BEYOND_TEAM')
+  await w.removeJobs()
+  await w.stop()
+})
+
 test('on an agent, a task reads only the sandboxes of its role and user', async () => {
   const w = await start()
   const { framework_ids } = (await w.call({ type: 'GET_SCHEDULER' }, task)).get_scheduler
