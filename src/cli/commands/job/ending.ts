@@ -169,7 +169,9 @@ function indexesOf(given: readonly string[]): number[] {
   const all = namesIn(given).flatMap((text) => {
     const [, from, to = from] = /^\s*(\d+)(?:\s*-\s*(\d+))?\s*$/.exec(text) ?? []
     const [first, last] = [Number(from), Number(to)]
-    if (!(first <= last && last < COUNT_MAX))
+    if (last >= COUNT_MAX)
+      throw usage(`--index: no array has a task ${last}; the highest index is ${COUNT_MAX - 1}`)
+    if (!(first <= last))
       throw usage(
         `--index: must be the index of a task, or a range such as 20-29, not ${JSON.stringify(text)}`,
       )
