@@ -77,7 +77,7 @@ export const AwaitedPromise = Type.Object({
   /** It is from `fromJob`. `job_run` is the id of its present run, or else of the one that failed last. */
   is_job: Type.Optional(Type.Boolean()),
   job_run: Type.Optional(Type.String()),
-  /** Why its node cannot submit the job, or get the result. It keeps trying. */
+  /** Why its node cannot submit the job or get the result, or why its run cannot start. Both keep trying. */
   obstacle: Type.Optional(Type.String()),
 })
 export type AwaitedPromise = Static<typeof AwaitedPromise>

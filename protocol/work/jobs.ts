@@ -141,6 +141,11 @@ const runState = Type.Object({
 export interface RunState extends Static<typeof runState> {}
 export const RunState = named<RunState>('Work.Run', runState)
 
+/** It has failed or missed its time, and no entity or pool handles that. */
+export function needsAttention(run: Pick<RunState, 'state' | 'owner'> | undefined): boolean {
+  return (run?.state === 'failed' || run?.state === 'missed') && run.owner === undefined
+}
+
 const jobState = Type.Object({
   name: Type.String(),
   /** The login that created it, if that has a name. */

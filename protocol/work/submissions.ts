@@ -95,7 +95,7 @@ export const GetSubmission = answered(
 
 export const GetOwnedRuns = answered(
   'GET_OWNED_RUNS',
-  "The runs that an owner has not released: all of them, or those that were submitted or have ended since a cursor. It also renews the owner's lease.",
+  "The runs that an owner has not released: all of them, or those that were submitted or have ended since a cursor. The runs of entities are also listed again while they wait to start, and once after that. It also renews the owner's lease.",
   {
     get_owned_runs: Type.Object({
       /** The owner's `name`, in the role of its runs. */

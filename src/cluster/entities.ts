@@ -25,6 +25,12 @@ interface RequestOptions {
   readonly timeoutMs?: number
 }
 
+/** With what the scheduler says of its present run. */
+export type ShownPromise = AwaitedPromise & {
+  readonly job_state?: string
+  readonly job_reason?: string
+}
+
 export interface Inspection {
   readonly node: string
   readonly version: number
@@ -34,7 +40,7 @@ export interface Inspection {
   readonly is_set_aside?: boolean
   readonly timers: ReadonlyArray<{ id: string; at_ms: number; failures?: number; error?: string }>
   readonly invocations: number
-  readonly promises?: readonly AwaitedPromise[]
+  readonly promises?: readonly ShownPromise[]
   readonly failing_invocations?: ReadonlyArray<{
     id: string
     failures: number

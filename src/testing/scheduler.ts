@@ -220,7 +220,10 @@ export class TestBooks {
   }
 
   async next(limitMs?: number): Promise<TestRun> {
-    await this.#waiting.until(() => this.runs.length > this.#returned, limitMs)
+    const hasNew = () => this.runs.length > this.#returned
+    await this.#waiting.until(hasNew, limitMs).catch((cause: Error) => {
+      throw new Error(`no new run was submitted: ${cause.message}`, { cause })
+    })
     return this.runs[this.#returned++]!
   }
 

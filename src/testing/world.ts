@@ -112,6 +112,17 @@ export function world(options: WorldOptions = {}): World {
   const hosts = new Map<string, MemoryPorts>()
   const running = new Set<Node>()
   let probes = 0
+  /** What a test has waited for in vain is often explained in a log, which nobody sees. */
+  const withLastTrouble = (error: unknown): never => {
+    const lines = [...hosts.keys()].flatMap((name) =>
+      self
+        .troubles(name)
+        .slice(-1)
+        .map(({ message }) => `\n${name} has logged: ${message}`),
+    )
+    if (error instanceof Error) error.message += lines.join('')
+    throw error
+  }
 
   const self: World = {
     clock,
@@ -143,14 +154,15 @@ export function world(options: WorldOptions = {}): World {
     },
     advance: (ms) => clock.advance(ms),
     settle: () => clock.settle(),
-    until: (condition, limitMs = 60_000) => clock.advanceUntil(condition, limitMs),
+    until: (condition, limitMs = 60_000) =>
+      clock.advanceUntil(condition, limitMs).catch(withLastTrouble),
     async run(promise, limitMs = 60_000) {
       let settled = false
       const note = () => {
         settled = true
       }
       promise.then(note, note)
-      await clock.advanceUntil(() => settled, limitMs, true)
+      await clock.advanceUntil(() => settled, limitMs, true).catch(withLastTrouble)
       return promise
     },
     troubles: (name) =>

@@ -2,10 +2,12 @@
 import { assign, createActor, setup, toPromise } from 'xstate'
 import { entity, fromJob } from '../../actors/entities/index.ts'
 import { DescribeHost } from '../../protocol/entities.ts'
+import { needsAttention } from '../../protocol/work/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { recordSpans } from '../support/spans.ts'
 import { assert, suite } from '../support/suite.ts'
+import { WorkWorld } from '../support/work-world.ts'
 
 const test = suite('the jobs of entities')
 const recorder = recordSpans(test)
@@ -200,6 +202,7 @@ test('timeoutMs stops each attempt at its time, also through a crash', async () 
   assert.is(first.state, 'stopped')
   const { value, context } = await e.after(65_000)
   assert.equal([value, context.error.code], ['compensating', 'TIMEOUT'])
+  assert.is(context.error.run.id, e.scheduler.runs[1].id)
   assert.equal(e.states(), ['stopped', 'stopped'])
   await e.w.stop()
 })
@@ -226,6 +229,7 @@ test('without onError, a failed job runs again only for an operator', async () =
   await e.after()
   const [{ status, job_run }] = (await e.inspect()).promises
   assert.equal([status, job_run, e.states()], ['given-up', run.id, ['failed']])
+  assert.match((await e.stuck())[0].reason, /^fit was given up/)
   await e.w.run(e.repairs.retry(await e.stuck()))
   await (await e.scheduler.next()).finish()
   assert.is((await e.after()).value, 'idle')
@@ -278,6 +282,41 @@ for (const [fault, describe, problem] of [
     assert.equal(e.states(), [])
     await e.w.stop()
   })
+
+test('an entity is stuck while its run fits nowhere, and its failure needs no operator', async () => {
+  const cluster = await WorkWorld.start({ agents: 1 })
+  const describe = () => ({ command: 'sleep 60', mem: '999GB', time_limit: 3600 })
+  const e = await fitting(importer({ describe }), {
+    w: cluster.world,
+    hasScheduler: false,
+    idleMs: 1000,
+  })
+  const lastRun = async () => (await cluster.call({ type: 'GET_JOBS' })).get_jobs.jobs[0].last
+  await e.w.advance(30_000)
+  assert.match((await e.stuck())[0].reason, /^its job waits: fits nowhere/)
+  await e.restart()
+  await e.w.advance(30_000)
+  assert.match((await e.stuck())[0].reason, /^its job waits: fits nowhere/)
+  const [{ obstacle, job_run }] = (await e.inspect()).promises
+  assert.match(obstacle, 'fits nowhere')
+  const settings = { mem: 32, task_time_limit: 40 }
+  await cluster.call({
+    type: 'UPDATE_RUN',
+    update_run: { name: job_run.split('@')[0], run: 1, settings },
+  })
+  assert.equal([(await e.after(30_000)).value, await e.stuck()], ['fitting', []])
+  await cluster.until(async () => (await lastRun()).state === 'failed', 600_000)
+  assert.not.ok(needsAttention(await lastRun()))
+  await cluster.removeJobs()
+  await cluster.stop()
+})
+
+test('a test that waits in vain for a run is told why', async () => {
+  const e = await fitting(importer({ describe: () => ({ command: 'true', cpu: 1 }) }))
+  const { message } = await e.scheduler.next().catch((error) => error)
+  assert.match(message, /^no new run was submitted.*\n.*its job fit was refused: cpu is unknown/)
+  await e.w.stop()
+})
 
 test('without a scheduler the entity waits, says why, and goes on when one comes', async () => {
   const e = await fitting(importer(), { hasScheduler: false })

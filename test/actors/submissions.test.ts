@@ -248,4 +248,38 @@ test('a submission takes no schedule, and no owner without a key', async () => {
   await w.stop()
 })
 
+test('a run cannot be retried once its owner has taken the result', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const document = { command: 'exit 1', retries: 0 }
+  const { name } = (await submit(w, { key: 'k', owner: entity('1'), document })).submission
+  await w.until(async () => (await stateOf(w, 'k')) === 'failed')
+  await release(w, 'k')
+  for (const [type, fields] of [
+    ['RETRY_RUN'],
+    ['UPDATE_RUN', { settings: { mem: 64 }, retry: true }],
+  ])
+    assert.match(
+      (await ask(w, type, { name, run: 1, ...fields })).error.message,
+      'meseta entity retry',
+    )
+  await w.removeJobs()
+  await w.stop()
+})
+
+test('an entity hears why its run cannot start, and nothing more once it runs', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  await submit(w, { key: 'huge', owner: entity('1'), document: { ...long, cpus: 999 } })
+  await submit(w, { key: 'small', owner: entity('2'), document: long })
+  await w.world.advance(30_000)
+  const { cursor } = await owned(w)
+  await w.world.advance(15_000)
+  const { submissions } = await owned(w, { cursor })
+  assert.equal(
+    submissions.map(({ key, run }) => [key, run.reasons[0].code]),
+    [['huge', 'FITS_NOWHERE']],
+  )
+  await w.removeJobs()
+  await w.stop()
+})
+
 test.run()

@@ -6,8 +6,10 @@ import { RemoteState } from '../../src/cluster/states.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'
 
-export async function entityWorld(types, { names = ['a'], tracing = false, ...options } = {}) {
-  const w = world()
+export async function entityWorld(
+  types,
+  { names = ['a'], tracing = false, w = world(), ...options } = {},
+) {
   const nodes = new Map()
   let labels = []
   const start = async (name: string, hosted = types) => {

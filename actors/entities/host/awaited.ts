@@ -9,7 +9,7 @@
 import type { AwaitedPromise } from '../../../protocol/entity-history.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { JobOwner } from '../jobs/owner.ts'
-import { isAtScheduler, jobOf } from '../store/jobs.ts'
+import { jobOf } from '../store/jobs.ts'
 import { ticketOf } from '../store/queue.ts'
 import { isStoredReference, replaced } from '../xstate/references.ts'
 import type { StoredChild, StoredSnapshot, StoredTree } from '../xstate/stored.ts'
@@ -31,7 +31,7 @@ import type { Slots } from './slots.ts'
 export function promisesOf(
   { record, name, nowMs }: Instance,
   stored: StoredTree,
-  { slots, jobs }: { readonly slots: Slots; readonly jobs: Pick<JobOwner, 'obstacle'> },
+  { slots, jobs }: { readonly slots: Slots; readonly jobs: Pick<JobOwner, 'obstacleOf'> },
 ): AwaitedPromise[] {
   // Unlisted actors are children that no parent lists, but that may still run.
   const unlisted = (stored.unlisted ?? []).flatMap((child) => withDescendants('', child))
@@ -69,7 +69,7 @@ export function promisesOf(
       is_job: job !== undefined || failed_jobs !== undefined || undefined,
       // While an attempt is being submitted, the run of the former one would mislead.
       job_run: job?.id ?? (is_given_up || isPausing ? job_run : undefined),
-      obstacle: job && !isAtScheduler(job) ? jobs.obstacle : undefined,
+      obstacle: job && jobs.obstacleOf(job),
     } as const)
   })
 }

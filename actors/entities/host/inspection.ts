@@ -13,7 +13,6 @@ import type { AwaitedPromise } from '../../../protocol/entity-history.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { JobOwner } from '../jobs/owner.ts'
 import { decodeData } from '../store/data.ts'
-import { isAtScheduler } from '../store/jobs.ts'
 import { type EntityRecord, messageIdOf } from '../store/record.ts'
 import { positionOf } from '../store/state-index.ts'
 import { isMessage } from '../store/stored-messages.ts'
@@ -121,7 +120,8 @@ export function inspect(
     ...(promises && { promises }),
     ...(record.failing && {
       failing_invocations: record.failing.map(
-        ({ run, failed_ms, again_ms, has_succeeded, failed_jobs, job_run, ...shown }) => shown,
+        ({ run, name, failed_ms, again_ms, has_succeeded, failed_jobs, job_run, ...shown }) =>
+          shown,
       ),
     }),
     deferred: record.deferred.map(({ type }) => type),
@@ -143,7 +143,8 @@ function sinceOf({ since_ms, entered }: EntityRecord): number | undefined {
  * - a timer that has failed 3 times or more;
  * - an invocation that is given up, or that has failed 3 times or more, most recently within the
  *   last 10 minutes. A callback whose fifth failure was at 12:00 is listed until 12:10;
- * - a job that the node cannot submit, stop or read, because of an obstacle that has lasted.
+ * - a job that the node cannot submit, stop or read, because of an obstacle that has lasted;
+ * - a job whose run cannot start until somebody acts.
  *
  * The result also has `HOLDS_MESSAGES` if deferred or failing messages wait in the record. That is
  * not a trouble, but lets sent.ts find those messages.
@@ -151,7 +152,7 @@ function sinceOf({ since_ms, entered }: EntityRecord): number | undefined {
 export function troublesOf(
   { record, problem, nowMs }: Instance,
   { misfits }: Deliveries,
-  { obstacle }: JobOwner,
+  jobs: JobOwner,
 ): Finding[] {
   const holds =
     record.deferred.length > 0 || record.timers.some((each) => each.failures && isMessage(each))
@@ -171,12 +172,12 @@ export function troublesOf(
       ...(isMessage(timer) && { message: messageIdOf(timer) }),
     })
   }
-  for (const { id, failures, failed_ms, error, is_given_up } of record.failing ?? []) {
-    const reason = `${id} ${is_given_up ? 'was given up' : 'has failed'} at attempt ${failures}: ${error}`
+  for (const { id, name = id, failures, failed_ms, error, is_given_up } of record.failing ?? []) {
+    const reason = `${name} ${is_given_up ? 'was given up' : 'has failed'} at attempt ${failures}: ${error}`
     if (is_given_up || (failures >= FAILURES_MIN && nowMs < failed_ms + RECOVERED_MS))
       troubles.push({ kind: 'failing', reason })
   }
-  if (obstacle !== undefined && record.jobs?.some((job) => job.is_over || !isAtScheduler(job)))
+  for (const obstacle of new Set(record.jobs?.flatMap((job) => jobs.obstacleOf(job) ?? [])))
     troubles.push({ kind: 'failing', reason: `its job waits: ${obstacle}` })
   for (const deferred of record.deferred) {
     const misfit = misfits.get(deferred.event)?.misfit

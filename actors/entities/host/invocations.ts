@@ -42,8 +42,10 @@ import type { Slots } from './slots.ts'
 
 /** What this node knows of one run. */
 interface Run {
-  /** The id of the actor in the machine, for messages. The id of the run is the key in `#runs`. */
+  /** The id of the actor in the machine. The id of the run is the key in `#runs`. */
   readonly id: string
+  /** For messages: the author's id, or the logic's name in place of an id such as `0.order.paying`. */
+  readonly name: string
   readonly limits: InvokeLimits | undefined
   /** It was found in the record, and no turn of this activation has started it. */
   readonly isLoaded: boolean
@@ -198,12 +200,13 @@ export class Invocations {
     if (is_given_up)
       this.#host.failures.write(
         entity,
-        `${entity}: gave up ${run.id} at attempt ${failures}. Remove the cause, and run meseta entity retry`,
+        `${entity}: gave up ${run.name} at attempt ${failures}. Remove the cause, and run meseta entity retry`,
       )
     // The texts are cut, because the record stores them for each failing run.
     run.failure = {
       run: key,
       id: run.id.slice(0, 200),
+      ...(run.name !== run.id && { name: run.name.slice(0, 200) }),
       failures,
       failed_ms: cx.now(),
       error: error.slice(0, 300),
@@ -264,7 +267,7 @@ export class Invocations {
     if (actor !== undefined && span !== undefined) span.run(() => actor.send(event))
     else if (actor !== undefined) actor.send(event)
     else if (run.mailbox.length < ITEMS_MAX) run.mailbox.push(event)
-    else this.#log('warn', `dropped the event ${event.type}: ${ITEMS_MAX} wait for ${run.id}`)
+    else this.#log('warn', `dropped the event ${event.type}: ${ITEMS_MAX} wait for ${run.name}`)
   }
 
   /**
@@ -278,6 +281,7 @@ export class Invocations {
     const [, limits] = limitsOf(tree.definition, standIn) ?? []
     const run = {
       id: standIn.actor.id,
+      name: /^\d+\./.test(standIn.actor.id) ? nameOf(standIn) : standIn.actor.id,
       limits,
       isLoaded: passing === undefined,
       mailbox: [],

@@ -8,10 +8,11 @@
  */
 import type { EntityAddress } from '../../../protocol/entities.ts'
 import type { Submission } from '../../../protocol/work/index.ts'
+import { parseRunId } from '../../../protocol/work/run-ids.ts'
 import type { Context, Span } from '../../../src/runtime/index.ts'
 import { errorTypeOf } from '../../../src/runtime/tracing/spans.ts'
 import type { JobInput } from '../../../src/workloads/job-input.ts'
-import { hasEnded } from '../../../src/workloads/run-result.ts'
+import { hasEnded, type RunResult } from '../../../src/workloads/run-result.ts'
 import { describerOf } from '../define/from-job.ts'
 import { timeoutError } from '../host/attempts.ts'
 import { dueMsOf, type JobChange } from '../store/jobs.ts'
@@ -190,7 +191,9 @@ export class JobAttempt {
   #timeOut(): void {
     const { id } = this.#job
     const error = timeoutError(id ? `run ${id}` : nameOf(this.#standIn), this.#timeoutMs!)
-    this.#end({ error })
+    if (id === undefined) return void this.#end({ error })
+    const run: RunResult = { id, number: parseRunId(id)?.number ?? 1, state: 'stopped' }
+    this.#end({ error: Object.assign(error, { run }) })
   }
 
   #end(ending: Ending): void {

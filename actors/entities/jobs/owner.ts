@@ -14,6 +14,7 @@ import type { EntityAddress } from '../../../protocol/entities.ts'
 import {
   GetOwnedRuns,
   GetSubmission,
+  type ReasonCode,
   ReleaseRuns,
   SUBMISSIONS_MAX,
   type Submission,
@@ -41,6 +42,16 @@ const SKIPPED_MS = 1_000
 const CALLS_MAX = 16
 /** An obstacle that may pass is reported after this time. A failover of the scheduler is shorter. */
 const PATIENCE_MS = 15_000
+/** A run that waits for one of these reasons does not start until somebody acts. */
+const LASTING_REASONS: ReadonlySet<ReasonCode> = new Set([
+  'FITS_NOWHERE',
+  'ROLE_REFUSED',
+  'SECRET_MISSING',
+  'AWAITS_SECRET_KEY',
+  'STORAGE_MISSING',
+  'DATA_LOST',
+  'DATA_SPLIT',
+])
 
 /** What the owner needs of an entity in memory. */
 interface Loaded {
@@ -72,7 +83,7 @@ export interface JobRequest {
 
 export class JobOwner {
   /** Why the calls of this node get nowhere. Set only once that has lasted, or will last. */
-  obstacle: string | undefined
+  #obstacle: string | undefined
   readonly #host: OwnerHost
   readonly #scheduler: Scheduler
   readonly #submissions = new Permits(CALLS_MAX)
@@ -83,6 +94,8 @@ export class JobOwner {
   readonly #watched = new Set<string>()
   /** The ends that no commit has stored yet, by key, each with the copy of the entity that has it. */
   readonly #ended = new Map<string, { readonly address: EntityAddress; told?: Loaded }>()
+  /** Why runs cannot start, by key. */
+  readonly #blocked = new Map<string, { readonly address: EntityAddress; readonly why: string }>()
   /** The entities of the keys that are being submitted, and of those that wait to be released. */
   readonly #submitting = new Map<string, EntityAddress>()
   readonly #unreleased = new Map<string, EntityAddress>()
@@ -115,8 +128,9 @@ export class JobOwner {
     } catch (error) {
       // Another node may have submitted the key, with other code or other files.
       const known = await this.#ask(job.key, signal)
-      if (known === undefined) throw error
-      return known
+      if (known !== undefined) return known
+      if (error instanceof CallError) this.#warn(request, `was refused: ${error.message}`)
+      throw error
     } finally {
       this.#submitting.delete(job.key)
     }
@@ -132,6 +146,11 @@ export class JobOwner {
     if (submission !== undefined && !hasEnded(submission)) return undefined
     const read = () => endingOf(this.#scheduler, submission, id)
     return this.#questions.with(() => this.#persist(read, signal))
+  }
+
+  /** Why a job gets no further until somebody acts: its run cannot start, or the node's calls get nowhere. */
+  obstacleOf(job: StoredJob): string | undefined {
+    return job.is_over || !isAtScheduler(job) ? this.#obstacle : this.#blocked.get(job.key)?.why
   }
 
   /** Makes sure that the node learns of the end of a run. */
@@ -186,6 +205,8 @@ export class JobOwner {
   findRuns(): void {
     if (!this.#host.types.values().some(({ logic }) => logic.hasJobs)) return
     this.#watched.clear()
+    for (const [key, { address }] of this.#blocked)
+      if (!this.#host.owns(address)) this.#blocked.delete(key)
     this.#position = { isListed: false }
     this.#poll()
   }
@@ -232,15 +253,13 @@ export class JobOwner {
       return this.#scheduler.once(SubmitRun, { submit_run })
     }
     const { submission, warnings } = (await this.#persist(send, signal)).submit_run
-    const entity = nameOf(address)
-    for (const { message } of warnings)
-      this.#host.failures.write(
-        entity,
-        `${entity}: its job ${request.name}: ${message}`,
-        {},
-        'warn',
-      )
+    for (const { message } of warnings) this.#warn(request, message)
     return submission
+  }
+
+  #warn({ address, name }: JobRequest, text: string): void {
+    const entity = nameOf(address)
+    this.#host.failures.write(entity, `${entity}: its job ${name} ${text}`, {}, 'warn')
   }
 
   /** Undefined if the scheduler does not know the key. */
@@ -262,7 +281,7 @@ export class JobOwner {
       signal.throwIfAborted()
       try {
         const value = await work()
-        this.obstacle = this.#blockedMs = undefined
+        this.#obstacle = this.#blockedMs = undefined
         return value
       } catch (error) {
         if (!(error instanceof Obstacle)) throw error
@@ -275,9 +294,9 @@ export class JobOwner {
   #note({ message, isLasting }: Obstacle): void {
     const { cx } = this.#host
     this.#blockedMs ??= cx.monotonic()
-    if (message === this.obstacle) return
+    if (message === this.#obstacle) return
     if (!isLasting && cx.monotonic() - this.#blockedMs < PATIENCE_MS) return
-    this.obstacle = message
+    this.#obstacle = message
     cx.log('error', `the jobs of this node's entities wait: ${message}`)
     // After its next commit, each of these entities is listed as stuck.
     cx.after('jobs wait', 0, () => {
@@ -294,6 +313,7 @@ export class JobOwner {
     const address = this.#unreleased.get(key)!
     this.#unreleased.delete(key)
     this.#watched.delete(key)
+    this.#blocked.delete(key)
     // If this change is lost, the entity is still due, and releases the key again.
     if (this.#host.owns(address))
       this.#host.activate(address).changeJob(
@@ -349,10 +369,24 @@ export class JobOwner {
     const address = { entity, id }
     if (!this.#host.owns(address)) return
     this.#watched.add(key)
-    if (!hasEnded(submission)) return
+    if (!hasEnded(submission)) return void this.#noteWait(address, key, submission)
+    this.#blocked.delete(key)
     // An earlier report may still be on its way, but this one may be of a later end.
     this.#ended.delete(key)
     this.#report(address, key)
+  }
+
+  #noteWait(address: EntityAddress, key: string, { run }: Submission): void {
+    const why = run?.reasons?.find(({ code }) => LASTING_REASONS.has(code))?.message
+    if (why === this.#blocked.get(key)?.why) return
+    if (why === undefined) this.#blocked.delete(key)
+    else this.#blocked.set(key, { address, why })
+    // Only a commit lists an entity as stuck, or takes it off that list.
+    this.#host.activate(address).changeJob(
+      key,
+      (job) => job,
+      () => {},
+    )
   }
 
   /** Marks a job as ended in its entity's record. A run that no record has is released. */

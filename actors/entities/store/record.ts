@@ -128,6 +128,8 @@ const FailingRun = Type.Object({
   run: Type.String(),
   /** The id of the invoked actor in its machine. */
   id: Type.String(),
+  /** The name of its logic, if XState has made up the id. Absent in formats up to 9. */
+  name: Type.Optional(Type.String()),
   failures: Type.Integer(),
   failed_ms: Type.Number(),
   /** When the pause ends. Absent in formats up to 7. */

@@ -4,7 +4,11 @@
  * A key is always in some record: first in its run, and then among the former keys (keys.ts), where it
  * is written before the run is forgotten. Everything else here follows from those records.
  */
-import { OWNER_LEASE_DEFAULT, type RunOwner } from '../../../protocol/work/index.ts'
+import {
+  OWNER_LEASE_DEFAULT,
+  type RunOwner,
+  SUBMISSIONS_MAX,
+} from '../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { runIdOf } from '../../../protocol/work/run-ids.ts'
 import { defined } from '../../../src/base/defined.ts'
@@ -68,6 +72,8 @@ export class Submissions {
   readonly #owners = new Map<string, OwnedRuns>()
   /** The runs whose end is among the news. */
   readonly #announced = new WeakSet<Run>()
+  /** The runs that had tasks when `announceWaiting` last looked at them. */
+  readonly #started = new WeakSet<Run>()
   readonly #written = new WeakSet<FormerKey>()
   #leader: string | undefined
   #serial = 0
@@ -120,6 +126,25 @@ export class Submissions {
       this.#announced.add(run)
       const role = scopeOf(document.name)
       this.#announce(topicOf(role, owner), hashOfKey(role, key))
+    }
+  }
+
+  /**
+   * Tells entities again of their runs that have no task, and once more when those have one. So they
+   * learn why a run cannot start. Each call adds one page for an owner, with the oldest news first.
+   */
+  announceWaiting(): void {
+    for (const [topic, { serials }] of this.#owners) {
+      const due = serials.keys().flatMap((hash) => {
+        const { run } = this.#listed.get(hash) ?? {}
+        if (run?.keyed.owner?.kind !== 'entity' || run.ended_ms !== undefined) return []
+        return run.members.length > 0 && this.#started.has(run) ? [] : [{ hash, run }]
+      })
+      for (const { hash, run } of due.take(SUBMISSIONS_MAX).toArray()) {
+        if (run.members.length > 0) this.#started.add(run)
+        else this.#started.delete(run)
+        this.#announce(topic, hash)
+      }
     }
   }
 

@@ -1,5 +1,6 @@
 /** Problems that need attention, for the overview. */
 
+import { needsAttention } from '../../../../protocol/work/index.ts'
 import { nodeProblemCodes } from '../../../../protocol/work/problems.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import type { Code, Problem } from '../../../../src/health/index.ts'
@@ -76,7 +77,7 @@ function workloadAlerts({ services = [], jobs = [], failing_hosts = [] }: Work):
       return [{ state, kind: 'service', name, link: link('services', name), text }]
     }),
     ...jobs.flatMap(({ name, last }): Alert[] => {
-      if (last?.state !== 'failed' && last?.state !== 'missed') return []
+      if (last === undefined || !needsAttention(last)) return []
       const { state, reason, ended } = last
       const text = `${state === 'failed' ? 'failed' : 'missed its start time'}${reason ? `: ${reason}` : ''}`
       const since = ended && Math.round(ended * 1000)

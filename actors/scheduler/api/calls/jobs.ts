@@ -316,6 +316,14 @@ function isRunInRole(id: string, role: string | undefined): boolean {
 }
 
 function refusedRetry(state: JobsState, job: Job, run: Run, answer: Answer): boolean {
+  const { owner, released_ms } = run.keyed ?? {}
+  if (owner !== undefined && released_ms !== undefined) {
+    const advice =
+      owner.kind === 'entity' ? ' If the entity is stuck, run "meseta entity retry".' : ''
+    const problem = `The ${owner.kind} no longer waits for ${job.name}, so it would not get the result.${advice}`
+    answer.refused(conflict(problem))
+    return true
+  }
   if (run.state === 'finished' || (isActive(run) && run.elements.failed === 0)) {
     const problem = `Run ${run.number} of ${job.name} is ${run.state}, and has no failed tasks.`
     answer.refused(conflict(problem))

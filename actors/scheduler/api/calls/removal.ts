@@ -82,6 +82,7 @@ export function expireJobs(state: SchedulerState): void {
   const { cx, rules, roles } = state
   cx.after('expire jobs', EXPIRY_MS, () => expireJobs(state))
   state.jobs.submissions.expireKeys()
+  state.jobs.submissions.announceWaiting()
   if (state.jobs.submissions.size > 0) removeUnneededSoon(state)
   const jobs = () => jobWorkloads(state).map(({ document }) => document)
   if (!jobs().some(({ name, one_off }) => one_off && rolesOfName(roles, name).main !== '*')) return

@@ -1,8 +1,8 @@
 /** What `meseta entity get` prints of an entity. */
-import type { AwaitedPromise, SentMessage } from '../../../../protocol/entity-history.ts'
+import type { SentMessage } from '../../../../protocol/entity-history.ts'
 import { toJson } from '../../../../protocol/json.ts'
 import { counted } from '../../../base/counted.ts'
-import type { Inspection, Sent } from '../../../cluster/entities.ts'
+import type { Inspection, Sent, ShownPromise } from '../../../cluster/entities.ts'
 import { renderJson } from '../../../terminal/listing.ts'
 import { oneLine } from '../../../terminal/plain-text.ts'
 import { age } from '../../../terminal/times.ts'
@@ -64,8 +64,9 @@ function invocationsOf({ promises, failing_invocations = [] }: Inspection): stri
   )
 }
 
-function linesOf(promise: AwaitedPromise): string[] {
-  const { name, status, failures, error, next_ms, job_run, obstacle } = promise
+function linesOf(promise: ShownPromise): string[] {
+  const { name, status, failures, error, next_ms, job_run, job_state, job_reason, obstacle } =
+    promise
   const end = promise.has_succeeded ? 'succeeded, but the turn with its result threw' : 'failed'
   const statuses = {
     running: promise.is_job && !job_run ? 'submits its job' : `runs attempt ${failures + 1}`,
@@ -78,7 +79,8 @@ function linesOf(promise: AwaitedPromise): string[] {
   return [
     `${name} ${statuses[status]}`,
     ...(job_run ? [`  run ${job_run} (meseta job logs ${job_run})`] : []),
-    ...(obstacle ? [`  waits: ${obstacle}`] : []),
+    ...(job_reason ? [`  ${job_state}: ${job_reason}`] : []),
+    ...(obstacle && !job_reason?.includes(obstacle) ? [`  waits: ${obstacle}`] : []),
     ...(input
       ? [`  input ${isLong ? `${input.slice(0, INPUT_LENGTH_MAX)} ... (-o json has all)` : input}`]
       : []),

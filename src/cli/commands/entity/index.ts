@@ -1,10 +1,16 @@
 /** `meseta entity`: actors by id, whose state is stored. */
 import Type from 'typebox'
 import { CREATE } from '../../../../protocol/entities.ts'
+import { parseRunId } from '../../../../protocol/work/run-ids.ts'
+import { defined } from '../../../base/defined.ts'
 import { jsonOf } from '../../../base/json-of.ts'
-import { sentBy } from '../../../cluster/entities.ts'
+import type { ClusterClient } from '../../../cluster/connection.ts'
+import { type Inspection, sentBy } from '../../../cluster/entities.ts'
+import { ignoreRefusal } from '../../../cluster/refusals.ts'
 import type { ServiceOptions } from '../../../cluster/service-actors.ts'
 import * as option from '../../../settings/option.ts'
+import { exactName } from '../../../submit/planning.ts'
+import { describeRun } from '../../../submit/runs.ts'
 import { printFacts, renderJson } from '../../../terminal/listing.ts'
 import { command, type Invocation, noun, type Outcome } from '../../options/command.ts'
 import { bodyOf } from '../../options/request-body.ts'
@@ -64,7 +70,7 @@ const get = command({
         terminal.out(`${id}\n`)
         return code
       }
-      const shown = jsonOf(found) as typeof found
+      const shown = jsonOf(await withRunReasons(reach.client, found)) as typeof found
       const unhandled = await sentBy(reach, hosted, id, SEARCH_MS)
       const { sent, gaps: sent_gaps } = unhandled
       if (options.output === 'json')
@@ -132,6 +138,19 @@ export const entityCommand = noun('entity', 'Inspect and ask the entities of a s
   discard,
   resume,
 ])
+
+/** Only the scheduler knows what a run waits for at this moment. */
+async function withRunReasons(client: ClusterClient, found: Inspection): Promise<Inspection> {
+  const promises = found.promises?.map(async (promise) => {
+    const { job_run: id = '', status } = promise
+    const parts = status === 'running' ? parseRunId(id) : undefined
+    if (parts === undefined) return promise
+    const name = exactName(client, parts.name)
+    const run = await describeRun(client, { name, run: parts.number, id }).catch(ignoreRefusal)
+    return { ...promise, ...defined({ job_state: run?.state, job_reason: run?.reason }) }
+  })
+  return promises === undefined ? found : { ...found, promises: await Promise.all(promises) }
+}
 
 function request(
   given: Invocation<ServiceOptions & { readonly timeout_ms: number; readonly key?: string }>,

@@ -3,6 +3,7 @@
 import { GetMaster, GetState, type MasterState } from '../../../../protocol/operator/index.ts'
 import type { Resource } from '../../../../protocol/v1/resources.ts'
 import { isTerminal } from '../../../../protocol/v1/status.ts'
+import { needsAttention } from '../../../../protocol/work/index.ts'
 import { type ClusterClient, connectCluster } from '../../../cluster/connection.ts'
 import { readWork, type Work } from '../../../cluster/work-health.ts'
 import { backupFacts } from '../../../health/backups.ts'
@@ -98,13 +99,12 @@ async function summarise(client: ClusterClient, cluster: string) {
 /** How many there are, and the names of those that need attention. */
 function workOf({ services, jobs, failing_hosts = [] }: Extract<Work, { scheduler: 'up' }>) {
   const names = (list: ReadonlyArray<{ readonly name: string }>) => list.map(({ name }) => name)
-  const hasFailed = (state: string | undefined) => state === 'failed' || state === 'missed'
   return {
     services: {
       total: services.length,
       incomplete: names(services.filter(lacksInstances)),
     },
-    jobs: { total: jobs.length, failed: names(jobs.filter(({ last }) => hasFailed(last?.state))) },
+    jobs: { total: jobs.length, failed: names(jobs.filter(({ last }) => needsAttention(last))) },
     ...(failing_hosts.length > 0 && { failing_hosts }),
   }
 }
