@@ -6,6 +6,7 @@ import type { TaskGroup, VolumeBinding } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { askAgents, readList } from '../core/requests.ts'
 import { groupsOf } from '../core/state.ts'
+import type { Workload } from '../core/workload.ts'
 import { lossAdvice, replicaAdvice } from './explain.ts'
 import { isReplica, tasksOfHolders } from './holders.ts'
 import type { DataState, Obstacle } from './state.ts'
@@ -24,9 +25,9 @@ export function ownData({ name: service, pending }: TaskGroup): Data[] {
   )
 }
 
-/** All that waiting tasks depend on. */
-function awaitedData(state: DataState): Data[] {
-  return groupsOf(state)
+/** All that the waiting tasks of these groups depend on. */
+function awaitedData(state: DataState, groups = groupsOf(state)): Data[] {
+  return groups
     .filter(({ pending }) => pending.length > 0)
     .flatMap((group) => [...ownData(group), ...(state.colocations.get(group.record)?.data ?? [])])
 }
@@ -43,9 +44,14 @@ export function watchData(state: DataState): void {
   )
 }
 
-/** Calls `then` when the obstacles are known for all data that tasks wait for, also for a wait that has just begun. */
-export function whenWatched(state: DataState, then: () => void): void {
-  const isKnown = awaitedData(state).every(({ binding }) => state.watched.has(binding.id))
+/** Calls `then` when the obstacles are known for all data that these workloads wait for, also for a wait that has just begun. */
+export function whenWatched(
+  state: DataState,
+  workloads: readonly Workload[],
+  then: () => void,
+): void {
+  const groups = workloads.flatMap(({ record }) => state.plans.get(record)?.groups ?? [])
+  const isKnown = awaitedData(state, groups).every(({ binding }) => state.watched.has(binding.id))
   if (isKnown && state.watchReaders.length === 0) return void then()
   if (state.watchReaders.push(then) > 1) return
   const end = () => {

@@ -344,7 +344,7 @@ function whenFresh(state: ServicesState, all: readonly ServiceWorkload[], then: 
   const refresh = [
     (done: () => void) => state.silentAgents.whenFresh(done),
     (done: () => void) => state.unusedVolumes.whenFresh(all, done),
-    (done: () => void) => whenWatched(state.data, done),
+    (done: () => void) => whenWatched(state.data, all, done),
   ]
   afterEach(refresh, (each, done) => each(done), then)
 }
