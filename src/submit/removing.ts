@@ -99,11 +99,18 @@ async function awaitEnd(
   if (ids.size === 0) return
   const until = (running: readonly string[]) => running.length === 0
   const schedule = { everyMs: LOOK_MS, forMs: (grace + PATIENCE) * 1000, until }
+  const id_prefix = ids.values().reduce(commonPrefix)
   const running = await poll(realTime, schedule, async () => {
-    const { tasks } = (await client.master(GetTasks)).get_tasks
+    const { tasks } = (await client.master(GetTasks, { id_prefix })).get_tasks
     return tasks.map(({ task_id }) => task_id.value).filter((id) => ids.has(id))
   })
   if (running.length > 0) terminal.note(`warning: still running: ${running.join(', ')}`)
+}
+
+function commonPrefix(a: string, b: string): string {
+  let length = 0
+  while (length < a.length && a[length] === b[length]) length++
+  return a.slice(0, length)
 }
 
 export function removalOfDocuments({ service, job }: WorkloadDocuments): Removal {
