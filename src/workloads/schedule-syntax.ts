@@ -105,6 +105,8 @@ export const zone: Field<string> = withRule(text('a time zone'), (name) =>
 )
 
 function isZone(timeZone: string): boolean {
+  // The default. A format takes longer to make than the rest of a job's document takes to read.
+  if (timeZone === 'UTC') return true
   try {
     new Intl.DateTimeFormat('en-US', { timeZone })
     return true
