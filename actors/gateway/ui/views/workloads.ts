@@ -15,6 +15,7 @@ import {
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
+import type { Selection } from '../../../../protocol/work/selection.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { describeAccess } from '../../../../src/health/service-access.ts'
 import { certificateWarnings } from '../../../../src/proxy/certificate.ts'
@@ -36,7 +37,7 @@ import { suspectTasks } from '../../../../src/workloads/unhealthy-tasks.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import { ignoring } from '../../http/responses.ts'
 import type { Contents } from '../../mirror/index.ts'
-import { textFilter } from '../pagination.ts'
+import { searchText, textFilter } from '../pagination.ts'
 import { rounded } from '../rows.ts'
 import { outputLink } from '../task-output.ts'
 import { failedChecks } from './failed-checks.ts'
@@ -66,21 +67,30 @@ export async function listWorkloads({ context }: Pick<ViewSources, 'context'>): 
 /** Maximum number shown; the filter finds the others. */
 const rowsMax = 500
 
+function selectionOf(page: Page): Selection {
+  return { containing: searchText(page), limit: rowsMax }
+}
+
 /** @param all undefined without a scheduler */
 function listed<T extends ServiceState | JobState, Row>(
   page: Page,
   all: readonly T[] | undefined,
+  total: number | undefined,
   rowOf: (each: T) => Row,
 ) {
+  // COMPAT(0.9.0): its schedulers list all, and without a total.
   const matches = textFilter(page)
   const shown = (all ?? []).filter(({ name, description = '' }) => matches(name, description))
   const rows = shown.slice(0, rowsMax).map(rowOf)
-  return { hasScheduler: all !== undefined, total: all?.length ?? 0, rows }
+  return { hasScheduler: all !== undefined, total: total ?? all?.length ?? 0, rows }
 }
 
 export async function servicesView(page: Page): Promise<ServicesView> {
-  const answer = await askScheduler(GetServices, {}, page.context).catch(withoutScheduler)
-  return { page: 'services', ...listed(page, answer?.get_services.services, serviceRow) }
+  const answer = await askScheduler(GetServices, selectionOf(page), page.context).catch(
+    withoutScheduler,
+  )
+  const { services, total } = answer?.get_services ?? {}
+  return { page: 'services', ...listed(page, services, total, serviceRow) }
 }
 
 function serviceRow(service: ServiceState): ServiceRow {
@@ -181,8 +191,11 @@ function trafficOf(route: Route, nowMs: number): Traffic {
 }
 
 export async function jobsView(page: Page): Promise<JobsView> {
-  const answer = await askScheduler(GetJobs, {}, page.context).catch(withoutScheduler)
-  return { page: 'jobs', ...listed(page, answer?.get_jobs.jobs, jobRow) }
+  const answer = await askScheduler(GetJobs, selectionOf(page), page.context).catch(
+    withoutScheduler,
+  )
+  const { jobs, total } = answer?.get_jobs ?? {}
+  return { page: 'jobs', ...listed(page, jobs, total, jobRow) }
 }
 
 function jobRow(job: JobState): JobRow {
