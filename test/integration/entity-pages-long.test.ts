@@ -10,6 +10,22 @@ import { temporaryDirectory } from '../support/temp.ts'
 
 const test = suite('entities in the web UI')
 const slow = { timeoutMs: 300_000 }
+const fitting = `import { entities, entity, fromJob } from 'meseta/entities'
+import { nodeModule, Type } from 'meseta/runtime'
+import { setup } from 'meseta/xstate'
+
+const machine = setup({ actors: { fit: fromJob(() => ({ command: 'sleep 1000' })) } }).createMachine({
+  initial: 'fitting',
+  states: { fitting: { invoke: { src: 'fit', onDone: 'fitted' } }, fitted: {} },
+})
+
+export default nodeModule({
+  name: 'fitting',
+  summary: 'Waits for a job.',
+  options: Type.Object({}),
+  children: () => [entities([entity(machine, { label: 'fit', history: 10 })])],
+})
+`
 const chromium = await findChromium()
 
 if (chromium === undefined) test.skip(browserMissing)
@@ -158,6 +174,26 @@ else {
       }
     },
   )
+
+  test('an entity and its history lead to its run, and the run leads back', slow, async () => {
+    const module = join(ann.home, 'fitting.mjs')
+    writeFileSync(module, fitting)
+    const service = { module, login: 'jobs', storage: '100MB', state_replicas: 1 }
+    writeFileSync(join(ann.home, 'fitting.json'), JSON.stringify({ service: { fitting: service } }))
+    await ann.run(`apply -f ${join(ann.home, 'fitting.json')}`)
+    await ann.run('entity create fit f-1 --service fitting --timeout-ms 120000')
+    ;({ page, faults } = await visit(ann.token, '/entities/shop%2Ffitting/fit/f-1'))
+    for (const region of [waits, history]) {
+      await region()
+        .getByRole('link', { name: /^shop\/.*@/ })
+        .first()
+        .click()
+      await page.getByRole('table', { name: 'Runs' }).waitFor()
+      await link('fit/f-1').click()
+      await marked('fitting').waitFor()
+    }
+    assert.equal(faults, [])
+  })
 
   test('the gateway serves the licence of the layout library', slow, async () => {
     const notice = await (await fetch(`${server.gateway}/ui/elk.license`)).text()
