@@ -4,7 +4,7 @@ import math
 import threading
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import CancelledError, Future
 from dataclasses import dataclass, field
 from typing import Any, Literal, override
@@ -13,8 +13,10 @@ from typing import Any, Literal, override
 TASK_SECONDS = 5
 # A call that takes this long gets a task of its own.
 LONG_SECONDS = 1
-# So many calls run alone, to show how long a function takes. If none returns in time, it is long.
+# So many calls run alone, to show how long a function takes. If none returns in time, more do.
 TRIALS, TRIAL_SECONDS = 8, 3
+# A small cluster also gets this many tasks ahead, because each run has a cost too.
+BACKLOG_MIN = 16
 # Each task gets a copy of the whole input of its run.
 RUN_BYTES, RUN_TASKS = 8 * 2**20, 1000
 
@@ -138,25 +140,39 @@ class Run:
 
 
 class Queue:
-    """The calls of one kind that wait for a run."""
+    """The calls of one kind that wait for a run.
+
+    Only the times that tasks have measured decide how many calls share a task. Calls stay here
+    until the cluster is about to need them, so that the latest times apply to them.
+    """
 
     def __init__(self) -> None:
         self.calls: deque[Call] = deque()
         self.tasks: set[Task] = set()
         """Those that have not ended."""
         self._seconds = self._count = 0.0
+        self._setup_seconds = 0.0
+        """What the first call of a task takes more than the others, such as for its imports."""
+        self._has_shared = False
+        """Whether some task has got several calls, which shows the setup."""
+        self._trials = 0
 
-    def note(self, seconds: float, count: int) -> None:
-        """Takes the time that the calls of a task have used. The latest count most."""
-        self._seconds, self._count = self._seconds / 2 + seconds, self._count / 2 + count
+    def note(self, times: Sequence[float]) -> None:
+        """Takes the seconds of each call of a task. The latest tasks count most."""
+        first, *others = times
+        if others:
+            self._setup_seconds = max(0, first - sum(others) / len(others))
+        counted = others or [max(0, first - self._setup_seconds)]
+        self._seconds = self._seconds / 2 + sum(counted)
+        self._count = self._count / 2 + len(counted)
 
     def take(self, slots: int, now: float) -> list[list[Call]]:
         """The calls of each task of the next run. `slots` is how many tasks can run at a time."""
-        count, size = self._plan(slots, now)
+        room, size = self._plan(slots, now)
         calls: list[Call] = []
         functions: set[Function] = set()
         used = 0
-        while self.calls and len(calls) < min(count, size * RUN_TASKS):
+        while self.calls and len(calls) < round(size * min(room, RUN_TASKS)):
             call = self.calls[0]
             if calls and call.function not in functions:
                 used += len(call.function.pickled)
@@ -165,25 +181,34 @@ class Queue:
                 break
             functions.add(call.function)
             calls.append(self.calls.popleft())
-        tasks = math.ceil(round(len(calls) / size, 6))
+        tasks = min(math.ceil(round(len(calls) / size, 6)), room)
+        self._has_shared |= len(calls) > tasks
         return [
             calls[i * len(calls) // tasks : (i + 1) * len(calls) // tasks] for i in range(tasks)
         ]
 
     def _plan(self, slots: int, now: float) -> tuple[int, float]:
-        """How many calls may go now, and how many of them belong into one task."""
-        waiting = len(self.calls)
+        """How many tasks may go now, and how many calls belong into one."""
+        starts = [task.started_at for task in self.tasks if task.started_at is not None]
         if self._count == 0:
-            starts = [task.started_at for task in self.tasks if task.started_at is not None]
-            is_long = now - min(starts, default=now) > TRIAL_SECONDS
-            if is_long or waiting + len(self.tasks) <= 2 * slots:
-                return waiting, 1
-            return min(slots, TRIALS) - len(self.tasks), 1
-        seconds = self._seconds / self._count
-        if seconds >= LONG_SECONDS:
-            return waiting, 1
-        # While its tasks wait anyway, more calls may come to share the next ones.
-        if sum(task.started_at is None for task in self.tasks) >= slots:
+            return self._room_for_trials(slots, starts, now), 1
+        unstarted = len(self.tasks) - len(starts)
+        if unstarted >= slots:
             return 0, 1
-        rounds = max(1, math.ceil(waiting * seconds / TASK_SECONDS / slots))
-        return waiting, max(1, waiting / (rounds * slots))
+        # `slots` may be a guess that is too low.
+        room = max(2 * slots, len(starts), BACKLOG_MIN) - unstarted
+        waiting, seconds = len(self.calls), self._seconds / self._count
+        if seconds < LONG_SECONDS:
+            rounds = max(1, math.ceil(waiting * seconds / TASK_SECONDS / slots))
+            return room, max(1, waiting / (rounds * slots))
+        if not self._has_shared and seconds < TASK_SECONDS and waiting > 2 * room:
+            return 1, 2
+        return room, 1
+
+    def _room_for_trials(self, slots: int, starts: list[float], now: float) -> int:
+        """Silence may come from long calls or from a busy host, so it only fills the cluster."""
+        if len(self.calls) + len(self.tasks) <= 2 * slots:
+            return len(self.calls)
+        if len(starts) == len(self.tasks) and now > max(starts, default=now) + TRIAL_SECONDS:
+            self._trials = len(starts) + max(slots, len(starts))
+        return max(0, max(self._trials, min(slots, TRIALS)) - len(self.tasks))

@@ -328,7 +328,7 @@ class Dispatcher:
                 for task in list(run.tasks.values()):
                     self._forget(task)
                     if task.queue is not None:
-                        task.queue.note(0, 1)
+                        task.queue.note([0])
                     for call in filter(None, task.calls):
                         self._fail(call, MesetaError(event["code"], event["message"]))
 
@@ -365,10 +365,10 @@ class Dispatcher:
         calls = [call for call in task.calls if call is not None]
         task.calls, task.results = [], bytearray()
         if outcomes:
-            task.queue.note(sum(seconds for _, seconds, _ in outcomes), len(outcomes))
+            task.queue.note([seconds for _, seconds, _ in outcomes])
         elif end["state"] == "failed" and not end["has_begun"]:
             # The other calls will fail alike, and must not do so one by one.
-            task.queue.note(0, 1)
+            task.queue.note([0])
         for call, (has_raised, _, data) in zip(calls, outcomes, strict=False):
             self._settle(call, has_raised, data, end["host"])
         rest = calls[len(outcomes) :]
