@@ -10,6 +10,7 @@ import os
 import pickle
 import struct
 import sys
+import threading
 import time
 import zlib
 from collections.abc import Callable, Iterator
@@ -22,6 +23,8 @@ PROGRAM, CALLS, RESULTS = "meseta-pool.pyz", "meseta-calls", "meseta-results"
 # Whether the call raised, its seconds, and the length of the pickle that follows.
 HEADER = struct.Struct("<?dQ")
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
+# Results arrive when their task ends, so what its calls have left running gets only this long.
+EXIT_SECONDS = 2
 
 
 class Batch(NamedTuple):
@@ -84,7 +87,10 @@ def make_exception(
     cls: type[BaseException], arguments: tuple[Any, ...], attributes: dict[str, Any]
 ) -> BaseException:
     """Bypasses `__init__`, whose parameters often differ from `args`."""
-    error = cls.__new__(cls)
+    if issubclass(cls, BaseExceptionGroup):
+        error: BaseException = BaseExceptionGroup.__new__(cls, *arguments)
+    else:
+        error = cls.__new__(cls)
     built_in = next(each for each in cls.__mro__ if each.__module__ == "builtins")
     built_in.__init__(error, *arguments)  # type: ignore[misc]
     vars(error).update(attributes)
@@ -115,7 +121,20 @@ class _Parts:
     def __reduce__(self) -> tuple[Any, ...]:
         error = self._error
         attributes = {name: _portable(value) for name, value in vars(error).items()}
+        if isinstance(error, BaseExceptionGroup):
+            members = [each if _survives(each) else _Parts(each) for each in error.exceptions]
+            return make_exception, (type(error), (error.message, members), attributes)
         return make_exception, (type(error), tuple(map(_portable, error.args)), attributes)
+
+
+def _survives(error: BaseException) -> bool:
+    """Whether its own pickle gives it back. The text of a group says nothing about its members."""
+    if isinstance(error, BaseExceptionGroup):
+        return False
+    try:
+        return str(pickle.loads(_dumps(error))) == str(error)
+    except Exception:
+        return False
 
 
 def _portable(value: Any) -> Any:
@@ -129,16 +148,31 @@ def _portable(value: Any) -> Any:
 def _describe(error: BaseException) -> bytes:
     import traceback
 
-    pickles = []
-    with contextlib.suppress(Exception):
-        if str(pickle.loads(whole := _dumps(error))) == str(error):
-            pickles.append(whole)
+    pickles = [_dumps(error)] if _survives(error) else []
     with contextlib.suppress(Exception):
         pickles.append(_dumps(_Parts(error)))
     frames = error.__traceback__ and error.__traceback__.tb_next
     text = "".join(traceback.format_exception(type(error), error, frames))
     summary = "".join(traceback.format_exception_only(error)).strip()
     return pickle.dumps(Raised(text, summary, pickles))
+
+
+def _exit_now() -> None:
+    try:
+        note = "the pool ends a thread, a process or an exit handler that a call has left running"
+        os.write(2, f"[{note}]\n".encode())
+    finally:
+        os._exit(0)
+
+
+def _limit_exit() -> None:
+    """Python waits for threads and for the children of `multiprocessing` before it exits."""
+    timer = threading.Timer(EXIT_SECONDS, _exit_now)
+    timer.daemon = True
+    # A call may have used up the threads, or closed the stream.
+    with contextlib.suppress(Exception):
+        timer.start()
+        sys.stdout.flush()
 
 
 def main() -> None:
@@ -161,13 +195,16 @@ def main() -> None:
                 arguments, keywords = pickle.loads(pickled)
                 has_raised, data = False, _dumps(functions[number](*arguments, **keywords))
             except BaseException as error:
-                # A child that the function has forked must not go on with the other calls.
                 if os.getpid() != process:
                     raise
                 has_raised, data = True, _describe(error)
+            # A child that the function has forked must neither answer nor run the other calls.
+            if os.getpid() != process:
+                return
             ended = time.monotonic()
             results.write(HEADER.pack(has_raised, ended - began, len(data)))
             results.write(data)
             results.flush()
             if ended > deadline:
                 break
+    _limit_exit()
