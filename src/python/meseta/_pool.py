@@ -65,6 +65,8 @@ class Pool(concurrent.futures.Executor):
         if own := sorted(OWN_FIELDS & fields.keys()):
             advice = "To limit the calls that run at a time, give max_workers"
             raise TypeError(f"a pool sets {own[0]} itself. {advice}")
+        if timed := sorted({"schedule", "after"} & fields.keys()):
+            raise TypeError(f"a pool runs its calls now: leave out {timed[0]}")
         paths = [os.fspath(each) for each in ([send] if _is_path(send) else send)]  # type: ignore[union-attr, arg-type]
         python = None if python is None else os.fspath(python)
         given = {"cpus": cpus, "mem": mem, **fields}
@@ -89,7 +91,8 @@ class Pool(concurrent.futures.Executor):
             files = digest_of_files(paths) if self._is_named else b""
             self._context = digest_of((VERSION, python, of_result, files))
             digest = digest_of((sorted(given.items()), python))
-            settings = Settings(self._is_named, max_workers or math.inf, digest)
+            has_time_limit = "task_time_limit" in given
+            settings = Settings(self._is_named, max_workers or math.inf, has_time_limit, digest)
             console = Console(progress)
             self._dispatcher = Dispatcher(command, opened, self._program, console, settings)
         except BaseException:

@@ -11,6 +11,8 @@ from typing import Any, Literal, override
 
 # A task costs a fraction of a second, so it gets about this much work.
 TASK_SECONDS = 5
+# After this time, a task starts no further call.
+TASK_SECONDS_MAX = 3 * TASK_SECONDS
 # A call that takes this long gets a task of its own.
 LONG_SECONDS = 1
 # So many calls run alone, to show how long a function takes. If none returns in time, more do.
@@ -146,15 +148,15 @@ class Queue:
     until the cluster is about to need them, so that the latest times apply to them.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, has_time_limit: bool = False) -> None:
         self.calls: deque[Call] = deque()
         self.tasks: set[Task] = set()
         """Those that have not ended."""
         self._seconds = self._count = 0.0
         self._setup_seconds = 0.0
         """What the first call of a task takes more than the others, such as for its imports."""
-        self._has_shared = False
-        """Whether some task has got several calls, which shows the setup."""
+        self._may_try_pair = not has_time_limit
+        """Only a task with several calls shows the setup. Two long ones could exceed a limit."""
         self._trials = 0
 
     def note(self, times: Sequence[float]) -> None:
@@ -182,7 +184,7 @@ class Queue:
             functions.add(call.function)
             calls.append(self.calls.popleft())
         tasks = min(math.ceil(round(len(calls) / size, 6)), room)
-        self._has_shared |= len(calls) > tasks
+        self._may_try_pair &= len(calls) == tasks
         return [
             calls[i * len(calls) // tasks : (i + 1) * len(calls) // tasks] for i in range(tasks)
         ]
@@ -201,7 +203,7 @@ class Queue:
         if seconds < LONG_SECONDS:
             rounds = max(1, math.ceil(waiting * seconds / TASK_SECONDS / slots))
             return room, max(1, waiting / (rounds * slots))
-        if not self._has_shared and seconds < TASK_SECONDS and waiting > 2 * room:
+        if self._may_try_pair and seconds < TASK_SECONDS_MAX and waiting > 5 * room:
             return 1, 2
         return room, 1
 

@@ -18,7 +18,7 @@ from concurrent.futures import BrokenExecutor, CancelledError
 from dataclasses import dataclass
 
 from ._messages import Document, MesetaError, log
-from ._pool_calls import TASK_SECONDS, Call, Queue, Run, Task
+from ._pool_calls import TASK_SECONDS_MAX, Call, Queue, Run, Task
 from ._pool_command import Command
 from ._pool_console import Console
 from ._pool_pickling import exception_in
@@ -41,6 +41,7 @@ LASTING_REASONS = {"FITS_NOWHERE", "ROLE_REFUSED", "NO_SCHEDULER"}
 class Settings:
     is_named: bool
     max_workers: float
+    has_time_limit: bool
     digest: bytes
     """Of the fields of the job."""
 
@@ -59,7 +60,8 @@ class Dispatcher:
         """When the calls arrived that may still get company."""
         self._open: set[Call] = set()
         self._done = 0
-        self._queues: defaultdict[object, Queue] = defaultdict(Queue)
+        new_queue = functools.partial(Queue, has_time_limit=of.has_time_limit)
+        self._queues: defaultdict[object, Queue] = defaultdict(new_queue)
         self._runs: dict[str, Run] = {}
         """Those with tasks that have not ended, the oldest first."""
         self._kept: list[str] = []
@@ -246,7 +248,7 @@ class Dispatcher:
             functions=[function.pickled for function in functions],
             groups=[[(numbers[call.function], call.arguments) for call in each] for each in groups],
             # The work of a named pool goes on without its program.
-            seconds_max=math.inf if is_named else 3 * TASK_SECONDS,
+            seconds_max=math.inf if is_named else TASK_SECONDS_MAX,
             digests=[[call.digest for call in group] for group in groups] if is_named else [],
             settings=self._settings.digest,
         ).encode()
@@ -353,7 +355,7 @@ class Dispatcher:
     def _end(self, task: Task, end: Document) -> None:
         self._forget(task)
         outcomes = list(outcomes_in(task.results))
-        if any(task.calls):
+        if any(task.calls) and not _lacks_python(end):
             self._console.relay(end["stdout"], end["stderr"])
         if task.run.is_earlier:
             self._ends[task] = end, outcomes
@@ -460,17 +462,24 @@ def _to_blame(calls: list[Call], end: Document, *, has_results: bool) -> list[Ca
     return calls
 
 
+def _lacks_python(end: Document) -> bool:
+    """The task's output then says what it has found at each path."""
+    return end["exit_code"] == NO_PYTHON and not end["has_begun"]
+
+
 def _error_of(end: Document) -> MesetaError:
     host, reason = end["host"], end["reason"]
     if end["out_of_memory"]:
         problem = f"the call was killed on {host} for using too much memory ({reason})"
         return MesetaError("OUT_OF_MEMORY", f"{problem}. Give the Pool a larger mem=")
-    if end["exit_code"] == NO_PYTHON and not end["has_begun"]:
+    if _lacks_python(end):
+        found = "; ".join(end["stdout"].decode(errors="replace").splitlines())
+        problem = f"tasks on {host} find no Python {VERSION}{f' ({found})' if found else ''}"
         advice = (
-            "Install it there, or give the Pool its path as python=, an image= that has it, "
+            "Install it there, or give the Pool a python= that has this version, an image=, "
             "or a place= without that host"
         )
-        return MesetaError("NO_PYTHON", f"tasks on {host} find no Python {VERSION}. {advice}")
+        return MesetaError("NO_PYTHON", f"{problem}. {advice}")
     match end["state"]:
         case "stopped":
             return MesetaError("TASK_FAILED", f"the call's task was stopped: {reason}")

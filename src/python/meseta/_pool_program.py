@@ -40,10 +40,12 @@ def command_for(python: str | None) -> str:
     """By default it prefers the caller's own Python, which has the caller's packages."""
     candidates = [python] if python else [sys.executable, f"python{VERSION}", "python3"]
     check = f"import sys; sys.exit(sys.version_info[:2] != {sys.version_info[:2]})"
+    for_each = f"for python in {shlex.join(candidates)}; do"
     return (
-        f"for python in {shlex.join(candidates)}; do "
-        f'"$python" -S -c "{check}" 2>/dev/null && '
-        f'exec "$python" "$MESOS_SANDBOX/{_pool_worker.PROGRAM}"; done; exit {NO_PYTHON}'
+        f'{for_each} "$python" -S -c "{check}" 2>/dev/null && '
+        f'exec "$python" "$MESOS_SANDBOX/{_pool_worker.PROGRAM}"; done; '
+        f'{for_each} echo "$python: $("$python" -V 2>/dev/null || echo does not run)"; done; '
+        f"exit {NO_PYTHON}"
     )
 
 

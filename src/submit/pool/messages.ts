@@ -5,6 +5,7 @@
 import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
 import { encode, unpack } from '../../../protocol/codec.ts'
+import { advice } from '../../../protocol/errors.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import type { JobInput } from '../../workloads/job-input.ts'
 
@@ -128,9 +129,11 @@ export async function writeEvent(output: Writable, event: Event): Promise<void> 
   if (!output.write(Buffer.concat([length, data]))) await once(output, 'drain').catch(() => {})
 }
 
+/** The user of a pool has typed no command, so its message names no flag and no `--help`. */
 export function problemOf(error: unknown): Problem {
-  const advice = error instanceof CommandError ? error.advice : ''
-  const text = error instanceof Error ? error.message : String(error)
-  const message = advice === '' ? text : `${text.replace(/\.$/, '')}. ${advice}`
+  const next = error instanceof CommandError && error.advice !== advice('USAGE') ? error.advice : ''
+  const said = error instanceof Error ? error.message : String(error)
+  const text = said.replace(/^--send\b/, 'send')
+  const message = next === '' ? text : `${text.replace(/\.$/, '')}. ${next}`
   return { code: codeOf(error) || 'INTERNAL', message }
 }

@@ -172,7 +172,8 @@ class Failures(Scenario):
 
     def test_a_missing_python_says_so_without_a_retry(self):
         with pool(python="/bin/false", retries=100) as each:
-            self.failure(each.submit(abs, 1), "NO_PYTHON", r"find no Python 3\.\d+")
+            pattern = r"find no Python 3\.\d+ \(/bin/false: does not run\)"
+            self.failure(each.submit(abs, 1), "NO_PYTHON", pattern)
 
     def test_an_input_beyond_the_limit_says_so(self):
         with pool() as each:
@@ -183,6 +184,10 @@ class Failures(Scenario):
     def test_a_wrong_field_is_refused_at_once(self):
         with self.assertRaisesRegex(meseta.MesetaError, "memory"):
             pool(memory=5)
+        with self.assertRaisesRegex(meseta.MesetaError, r"(?<!-)send: nope does not exist$"):
+            pool(send="nope")
+        with self.assertRaisesRegex(TypeError, "leave out schedule"):
+            pool(schedule="@daily")
 
     def test_a_run_that_an_operator_stops_fails_its_calls(self):
         with pool() as each:
