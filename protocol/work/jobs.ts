@@ -7,6 +7,7 @@ import { Double, mapOf, named, Uint32 } from '../schema.ts'
 import { former_defaults, identified, name, Table } from './fields.ts'
 import { GetFile, SendFile } from './files.ts'
 import { failureFields, reasons } from './reasons.ts'
+import { selectionFields, total } from './selection.ts'
 import { RunUsage, taskUsageFields } from './task-usage.ts'
 
 const recordedTask = {
@@ -202,13 +203,19 @@ const caller = Type.Optional(Type.String())
 /** With an `id`, the call finds no other run that has taken the name and the number. */
 const oneRun = { name, run: Uint32, id: Type.Optional(Type.String()) }
 
-export const GetJobs = list('GET_JOBS', 'The jobs and the results of their last runs.', {
-  get_jobs: Type.Object({
-    jobs: Type.Array(JobState),
-    failing_hosts: Type.Optional(Type.Array(failingHost)),
-    caller,
-  }),
-})
+export const GetJobs = list(
+  'GET_JOBS',
+  'The jobs and the results of their last runs.',
+  {
+    get_jobs: Type.Object({
+      jobs: Type.Array(JobState),
+      total,
+      failing_hosts: Type.Optional(Type.Array(failingHost)),
+      caller,
+    }),
+  },
+  selectionFields,
+)
 
 export const GetJob = answered(
   'GET_JOB',

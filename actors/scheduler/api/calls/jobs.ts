@@ -51,6 +51,7 @@ import { forgetPlan } from '../../placement/place.ts'
 import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
 import { existing, isInTeam } from '../needs.ts'
+import { select } from '../selection.ts'
 
 const NEXT_SHOWN = 5
 
@@ -69,7 +70,7 @@ export const jobCalls: Handlers<JobsState, Types> = {
     )
   },
 
-  GET_JOBS(state, _call, answer, caller) {
+  GET_JOBS(state, selection, answer, caller) {
     const all = jobWorkloads(state)
       .filter((workload) => maySee(caller, existing(workload)))
       .sort((a, b) => (a.record < b.record ? -1 : 1))
@@ -80,7 +81,8 @@ export const jobCalls: Handlers<JobsState, Types> = {
       .filter(({ role }) => mayUse(caller, `${role}/`))
     answer.listed({
       get_jobs: {
-        jobs: entries(all, describe),
+        jobs: entries(select(all, selection), describe),
+        total: all.length,
         ...(hosts.length > 0 && { failing_hosts: hosts }),
         ...defined({ caller: caller?.principal }),
       },
