@@ -1,6 +1,7 @@
 /** Removes services and jobs from all parts. */
 
 import { teamOfRole } from '../../../../src/security/acl/index.ts'
+import { routesOf } from '../../../../src/workloads/traffic.ts'
 import { notFound } from '../../core/reasons.ts'
 import { rolesOfName } from '../../core/roles.ts'
 import {
@@ -51,7 +52,7 @@ export const removalCalls: Handlers<
       },
     })
     forgetRoute(state.services, name)
-    reassignRoutes(state.services)
+    if (routesOf(service.document).length > 0) reassignRoutes(state.services)
   },
 
   REMOVE_JOB(state, { remove_job: { name } }, answer) {
