@@ -47,6 +47,24 @@ test('among many jobs, evaluations pause, but runs start and their children foll
   await w.stop()
 })
 
+test('a list has only the selected services or jobs, and counts all', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const plain = { command: 'true' }
+  const documents = { a: plain, b: { ...plain, description: 'The Shop' }, shop: plain }
+  await w.apply({ service: documents, job: documents })
+  for (const kind of ['services', 'jobs']) {
+    const listed = async (selection: object) => {
+      const answer = await w.call({ type: `GET_${kind.toUpperCase()}`, ...selection })
+      const { [kind]: all, total } = answer[`get_${kind}`]
+      return [all.map(({ name }) => name), total]
+    }
+    assert.equal(await listed({}), [['a', 'b', 'shop'], 3])
+    assert.equal(await listed({ containing: 'sHop' }), [['b', 'shop'], 3])
+    assert.equal(await listed({ containing: 'shop', limit: 1 }), [['b'], 3])
+  }
+  await w.stop()
+})
+
 test('a job follows only the parents that it had last', () => {
   const followers = new Followers()
   followers.set('job/c', ['a', 'b', 'a'])
