@@ -3051,7 +3051,7 @@ operations:
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.GET_OWNED_RUNS:
     action: "receive"
-    summary: "The runs that an owner has not released: all of them, or those that were submitted or have ended since a cursor. It also renews the owner's lease."
+    summary: "The runs that an owner has not released: all of them, or those that were submitted or have ended since a cursor. The runs of entities are also listed again while they wait to start, and once after that. It also renews the owner's lease."
     channel:
       $ref: "#/channels/workCall"
     messages:
@@ -5221,6 +5221,8 @@ components:
           type:
             type: "string"
             const: "GET_AGENTS"
+          named:
+            type: "string"
           page_size:
             type: "integer"
             minimum: 1
@@ -5320,6 +5322,10 @@ components:
           type:
             type: "string"
             const: "GET_TASKS"
+          id_prefix:
+            type: "string"
+          on_agent:
+            type: "string"
           page_size:
             type: "integer"
             minimum: 1
@@ -8867,6 +8873,12 @@ components:
             const: "GET_SERVICES"
           with_metrics:
             type: "boolean"
+          containing:
+            type: "string"
+          limit:
+            type: "integer"
+            minimum: 0
+            maximum: 4294967295
           page_size:
             type: "integer"
             minimum: 1
@@ -8894,6 +8906,10 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Service"
+              total:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
               without_proxy:
                 type: "array"
                 items:
@@ -10716,6 +10732,12 @@ components:
           type:
             type: "string"
             const: "GET_JOBS"
+          containing:
+            type: "string"
+          limit:
+            type: "integer"
+            minimum: 0
+            maximum: 4294967295
           page_size:
             type: "integer"
             minimum: 1
@@ -10743,6 +10765,10 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Job"
+              total:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
               failing_hosts:
                 type: "array"
                 items:
@@ -11759,7 +11785,7 @@ components:
             description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.GET_OWNED_RUNS:
       name: "GET_OWNED_RUNS"
-      summary: "The runs that an owner has not released: all of them, or those that were submitted or have ended since a cursor. It also renews the owner's lease."
+      summary: "The runs that an owner has not released: all of them, or those that were submitted or have ended since a cursor. The runs of entities are also listed again while they wait to start, and once after that. It also renews the owner's lease."
       payload:
         type: "object"
         required:
