@@ -54,8 +54,12 @@ function simulation({ name, args, minutes, watches }: ReleaseRun): Check {
   return { ...check, minutes: minutes + overrunMinutes, hasBudget: true, watches }
 }
 
-/** The first takes half an hour, and the second repeats a part of the check `bad year`. */
-const soakFiles = ['engines/image-year.test.ts', 'integration/bad-year-long.test.ts']
+/** Long series of faults, for which a release has no time. The last repeats a part of the check `bad year`. */
+const soakFiles = [
+  'engines/image-year.test.ts',
+  'engines/imports.test.ts',
+  'integration/bad-year-long.test.ts',
+]
 const isForRelease = (file: string) => !soakFiles.includes(file)
 const longFiles = [...releaseTests('test').keys()].filter(
   (file) => isForRelease(file) && !isEngine(file),
