@@ -7,16 +7,33 @@
  * over. Tasks keep running meanwhile. The new leader compares what should run with what does.
  */
 import Type from 'typebox'
-import { schedulerLeaderId, schedulerLogId, schedulerStateId } from '../../protocol/restore.ts'
-import { child, nodeModule, pid, supervisor } from '../../src/runtime/index.ts'
+import { Elected } from '../../protocol/election.ts'
+import {
+  ReloadRecords,
+  schedulerLeaderId,
+  schedulerLogId,
+  schedulerStateId,
+} from '../../protocol/restore.ts'
+import { child, nodeModule, pid, statechart, supervisor } from '../../src/runtime/index.ts'
 import { election } from '../election/index.ts'
 import { log, logOptions, logSettings } from '../log/index.ts'
 import { state } from '../state/index.ts'
-import { leader } from './leader.ts'
+import type { LeaderArgs } from './leader.ts'
+import { lifecycle } from './machine.ts'
 import { keyring } from './secrets/keyring.ts'
 
 const ELECTION_LOG = 'scheduler-election'
 const FENCE = 'scheduling'
+
+const messages = [Elected, ReloadRecords] as const
+
+const behaviour = statechart<unknown, typeof messages, LeaderArgs>({
+  label: 'scheduler leader',
+  messages,
+  machine: lifecycle,
+  handlers: {},
+  exited: (_state, notice, cx) => cx.raise({ type: 'EXITED', ...notice }),
+})
 
 export default nodeModule({
   name: 'scheduler',
@@ -88,9 +105,10 @@ export default nodeModule({
       leader: pid(schedulerLeaderId, node),
       fence: FENCE,
     })
+    const significant = { restart: 'transient', significant: true } as const
     const scheduling = supervisor(
       'scheduling',
-      [candidate, child({ ...leader(args), fence: FENCE })],
+      [candidate, child({ id: schedulerLeaderId, behaviour, args, fence: FENCE, ...significant })],
       { strategy: 'one_for_all', intensity: 10, periodMs: 60_000 },
     )
     return [
@@ -98,7 +116,7 @@ export default nodeModule({
       log({ ...replicas, id: schedulerLogId, path: `${work_dir}/log` }),
       state({ node, log: schedulerLogId, id: schedulerStateId }),
       keyring(options.keys_dir || `${work_dir}/keys`),
-      { ...scheduling, restart: 'transient', significant: true },
+      { ...scheduling, ...significant },
     ]
   },
 })

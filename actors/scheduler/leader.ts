@@ -1,27 +1,15 @@
 /**
- * The elected scheduler. It reads the records, and subscribes with the id of its predecessor, so
- * that it gets the existing tasks. From then on everything happens in the SDK's actor, whose
- * callbacks (events.ts) update the parts.
- *
- * It is supervised together with its election: if one of them fails, both start again. If the
- * cluster has an unrelated scheduler, it may end, and its node with it (core/exclusive.ts).
+ * What the elected scheduler does with its records (machine.ts). It subscribes with the id of its
+ * predecessor, so that it gets the existing tasks. From then on everything happens in the SDK's
+ * actor, whose callbacks (events.ts) update the parts.
  */
 
-import { Elected } from '../../protocol/election.ts'
-import { frameworkRecord, ReloadRecords, schedulerLeaderId } from '../../protocol/restore.ts'
+import { frameworkRecord } from '../../protocol/restore.ts'
 import { taskUser } from '../../protocol/task-user.ts'
 import { schedulerFrameworkName, schedulerLabel } from '../../protocol/work/framework.ts'
 import { roleOfName } from '../../protocol/work/names.ts'
 import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'
-import {
-  type ChildSpec,
-  type Context,
-  child,
-  describe,
-  type Pid,
-  type ReplyTo,
-  table,
-} from '../../src/runtime/index.ts'
+import type { ChildSpec, Context, Pid } from '../../src/runtime/index.ts'
 import { expireJobs } from './api/calls/removal.ts'
 import { serveCalls } from './api/serve.ts'
 import { Books } from './core/books.ts'
@@ -31,7 +19,6 @@ import { FrameworkRoles } from './core/roles.ts'
 import { addWorkload, type Core, scheduleEvaluation } from './core/state.ts'
 import {
   latestTimeIn,
-  loadRecords,
   RecordStore,
   type StoredRecord,
   storedAs,
@@ -50,7 +37,7 @@ import { learnFormerTeams } from './migration/open-services.ts'
 import { migrateJob, migrateService } from './migration/records.ts'
 import { onSubscribed } from './placement/place.ts'
 import { Adoption } from './restore/adoption.ts'
-import { loadWhenComplete, restoreIn } from './restore/loading.ts'
+import { restoreIn } from './restore/loading.ts'
 import { serveKeyReplacement } from './secrets/replacement.ts'
 import { serviceContext } from './services/context.ts'
 import { watchNodeProblems } from './services/node-problems.ts'
@@ -76,15 +63,6 @@ export interface LeaderArgs {
   /** Default: `none`. */
   readonly logins?: LoginMode
   readonly isSingleHost?: boolean
-}
-
-interface Leader extends LeaderArgs {
-  isElected: boolean
-  /** Counts the readings of the records. The results of an earlier one are ignored. */
-  reading: number
-  scheduler?: Pid | undefined
-  /** Requests that wait until the scheduler has stopped. */
-  readonly reloads: Array<ReplyTo | undefined>
 }
 
 interface FrameworkRecord {
@@ -113,60 +91,19 @@ const capabilities = [
 
 const workloadPrefixes = [servicePrefix, jobPrefix, storagePrefix, namedPrefix]
 
-export function leader(args: LeaderArgs): ChildSpec {
-  return child({ id: schedulerLeaderId, behaviour, args, restart: 'transient', significant: true })
-}
-
-const messages = [Elected, ReloadRecords] as const
-
-const behaviour = table<Leader, typeof messages, LeaderArgs>({
-  label: 'scheduler leader',
-  messages,
-  init: (args) => ({ ...args, isElected: false, reading: 0, reloads: [] }),
-  handlers: {
-    ELECTED(leader, _elected, cx) {
-      cx.log('info', 'became the leading scheduler')
-      leader.isElected = true
-      load(leader, cx)
-    },
-
-    RELOAD_RECORDS(leader, _body, cx) {
-      if (leader.scheduler !== undefined) {
-        leader.reloads.push(cx.hold())
-        cx.stop(leader.scheduler)
-        return
-      }
-      if (leader.isElected) load(leader, cx)
-      cx.reply({ leading: leader.isElected })
-    },
-  },
-  exited(leader, { pid, reason }, cx) {
-    if (leader.reloads.length > 0) {
-      leader.scheduler = undefined
-      for (const held of leader.reloads.splice(0)) cx.answer(held, { leading: true })
-      load(leader, cx)
-    } else if (reason.lasting) cx.stop(undefined, reason)
-    else throw new Error(`${pid} ended: ${describe(reason)}`)
-  },
-})
-
-/** Reads the records, and starts the scheduler with them. */
-function load(leader: Leader, cx: Context): void {
-  const reading = ++leader.reading
-  const isCurrent = () => reading === leader.reading
-  loadWhenComplete(cx, leader.state, (loaded) => {
-    const hasWork = loaded.some(({ name }) =>
-      workloadPrefixes.some((each) => name.startsWith(each)),
-    )
-    whenAlone({ hasWork, isNew: loaded.length === 0 }, cx, () => {
-      if (!isCurrent()) return
-      withFrameworkId(leader, loaded, cx, (all, framework) =>
-        learnFormerTeams(cx, all, leader.role, (isOutsideTeams) => {
-          if (isCurrent()) subscribe(leader, workIn(all, leader, isOutsideTeams), framework, cx)
-        }),
-      )
-    })
-  })
+/** Calls `then` with the work in the records, unless another scheduler serves the cluster. */
+export function prepare(
+  args: LeaderArgs,
+  loaded: readonly StoredRecord[],
+  cx: Context,
+  then: (work: Work) => void,
+): void {
+  const hasWork = loaded.some(({ name }) => workloadPrefixes.some((each) => name.startsWith(each)))
+  whenAlone({ hasWork, isNew: loaded.length === 0 }, cx, () =>
+    withFrameworkId(args, loaded, cx, (all) =>
+      learnFormerTeams(cx, all, args.role, (isOutside) => then(workIn(all, args, isOutside))),
+    ),
+  )
 }
 
 /**
@@ -183,14 +120,12 @@ function withFrameworkId(
   { state, logins }: LeaderArgs,
   loaded: readonly StoredRecord[],
   cx: Context,
-  then: (all: readonly StoredRecord[], framework: FrameworkRecord) => void,
+  then: (all: readonly StoredRecord[]) => void,
 ): void {
-  const known = storedAs<FrameworkRecord>(loaded, frameworkRecord)
-  if (known !== undefined) return void then(loaded, known)
+  if (storedAs(loaded, frameworkRecord) !== undefined) return void then(loaded)
+  const records = new RecordStore(cx, state, [])
   const record: FrameworkRecord = { id: newFrameworkId(cx, logins), isUnused: true }
-  new RecordStore(cx, state, loaded).put(frameworkRecord, record, () =>
-    loadRecords(cx, state, (all) => then(all, record)),
-  )
+  records.put(frameworkRecord, record, () => then([...loaded, records.stored(frameworkRecord)]))
 }
 
 /** The records that the scheduler needs before its actor starts. */
@@ -210,16 +145,17 @@ function workIn(
   )
   // The last leader may have died before it sent the kill, so decide again.
   for (const task of members) delete task.ending
-  return { loaded, services, jobs, members, data: loadData(loaded, members) }
+  const record = storedAs(loaded, frameworkRecord) as FrameworkRecord
+  return { loaded, record, services, jobs, members, data: loadData(loaded, members) }
 }
 
-type Work = ReturnType<typeof workIn>
+export type Work = ReturnType<typeof workIn>
 
 function storageRoleOf({ role, name }: LeaderArgs): string {
   return role === '*' ? name.replaceAll(/[^\w-]/g, '-') : role
 }
 
-function frameworkOf(args: LeaderArgs, id: string, { services, data }: Work) {
+function frameworkOf(args: LeaderArgs, { record, services, data }: Work) {
   const named = [...data.namedStorage.values()].filter(({ binding }) => binding)
   const withStorage = [
     ...data.retainedVolumes.keys(),
@@ -228,7 +164,7 @@ function frameworkOf(args: LeaderArgs, id: string, { services, data }: Work) {
   // Only if needed, because access rules of the master may not allow this role.
   const needsStorageRole = withStorage.some((name) => roleOfName(name) === undefined)
   return {
-    id: { value: id },
+    id: { value: record.id },
     name: args.name,
     user: args.user,
     roles: [...new Set([args.role, ...(needsStorageRole ? [storageRoleOf(args)] : [])])],
@@ -240,9 +176,9 @@ function frameworkOf(args: LeaderArgs, id: string, { services, data }: Work) {
 }
 
 /** Without any work so far, it subscribes when the first comes. So clusters that do not use it never list it. */
-function subscribe(args: Leader, work: Work, record: FrameworkRecord, cx: Context): void {
-  const { loaded } = work
-  const framework = frameworkOf(args, record.id, work)
+export function schedulerOf(args: LeaderArgs, work: Work): ChildSpec {
+  const { loaded, record } = work
+  const framework = frameworkOf(args, work)
   let state: SchedulerState
   const options = {
     framework,
@@ -267,7 +203,7 @@ function subscribe(args: Leader, work: Work, record: FrameworkRecord, cx: Contex
   }
   const begin = (driver: Driver, cx: Context) => {
     driver.useRawStatuses()
-    state = createState(args, work, record, framework, driver, cx)
+    state = createState(args, work, framework, driver, cx)
     start(state, work)
     serveCalls(state, loaded, args.reservedPorts)
     state.exclusive.check()
@@ -276,13 +212,12 @@ function subscribe(args: Leader, work: Work, record: FrameworkRecord, cx: Contex
     expireJobs(state)
   }
   const steadyClock = { notBeforeMs: latestTimeIn(loaded) }
-  args.scheduler = cx.spawn({ ...scheduler(options, begin), restart: 'temporary', steadyClock })
+  return { ...scheduler(options, begin), restart: 'temporary', steadyClock }
 }
 
 function createState(
   args: LeaderArgs,
-  { loaded, data }: Work,
-  { id, isUnused = false, former = [] }: FrameworkRecord,
+  { loaded, data, record: { id, isUnused = false, former = [] } }: Work,
   framework: ReturnType<typeof frameworkOf>,
   driver: Driver,
   cx: Context,

@@ -11,6 +11,7 @@ import { customMachine } from '../../actors/executor/custom-machine.ts'
 import { lifecycle as replica } from '../../actors/log/replica/machine.ts'
 import { lifecycle as master } from '../../actors/master/machine.ts'
 import { lifecycle as registrar } from '../../actors/registrar/machine.ts'
+import { lifecycle as scheduler } from '../../actors/scheduler/machine.ts'
 import { lifecycle as updates } from '../../actors/updates/machine.ts'
 import { restoreMachine } from '../../src/backup/data/restore/machine.ts'
 import { lifecycle as framework } from '../../src/framework/scheduler.ts'
@@ -28,6 +29,7 @@ const charts: ReadonlyArray<readonly [title: string, file: string, machine: AnyS
   ['Status-update manager', 'actors/updates/machine.ts', updates],
   ['Command executor', 'actors/executor/command-machine.ts', commandMachine(noActions)],
   ['Custom executor', 'actors/executor/custom-machine.ts', customMachine(noActions)],
+  ['Scheduler of services and jobs', 'actors/scheduler/machine.ts', scheduler],
   ['Daemon of a host', 'actors/daemon/host/machine.ts', hostMachine],
   ['Server', 'actors/daemon/server/machine.ts', serverMachine],
   ['Regular backups', 'actors/daemon/server/backups/machine.ts', backupsMachine],

@@ -16,6 +16,7 @@ const floors = [
   ['state.ts'],
   ['api', 'evaluate.ts', 'events.ts'],
   ['leader.ts'],
+  ['machine.ts'],
   ['index.ts'],
 ]
 

@@ -106,6 +106,12 @@ export class RecordStore {
     return this.#variables.get(name)?.document
   }
 
+  /** A small record that has just been written, as a load would return it. */
+  stored(name: string): StoredRecord {
+    const { version, document = {} } = this.#variables.get(name) as Variable
+    return { name, version, document }
+  }
+
   /** Writes the document as it is when the write begins. Then calls `then`. */
   put(name: string, document: object, then?: () => void): void {
     this.#change(name, document, then)
