@@ -3,31 +3,35 @@
  * The good elements must finish, and the cost of each must not grow with the size of the array.
  * Agents are simulated; broker, master and scheduler are real.
  *
- * node build/benchmarks/arrays.js [--quick] [--json] [--elements N] [--profile DIR]
+ * node build/benchmarks/arrays.js [--quick] [--json] [--elements N] [--repeats N] [--profile DIR]
  *
  * The time is that until the last good element has finished. The bad ones then still wait for their
- * retries; memory and bytes are measured when those have failed, too.
+ * retries; memory and bytes are measured when those have failed, too. With BASELINE, the
+ * `dist/src/cli/main.js` of another release, that release runs the larger array too.
  */
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { ApplyWork, GetJobs, GetRun, type RunState, StartJob } from '../protocol/work/index.ts'
-import { type ClusterClient, connectCluster } from '../src/cluster/connection.ts'
+import { ApplyWork, GetRun, type RunState, StartJob } from '../protocol/work/index.ts'
+import type { ClusterClient } from '../src/cluster/connection.ts'
 import { callScheduler } from '../src/submit/client.ts'
 import { fileToSend, sendFile } from '../src/submit/sending.ts'
+import { baselineCells, baselineHead, besideBaseline } from './support/baseline.ts'
 import {
   agentsAdded,
   type BenchNode,
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
+import { schedulerClient } from './support/work.ts'
 
 const { values: flags } = parseArgs({
   options: {
     quick: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
     elements: { type: 'string' },
+    repeats: { type: 'string', default: '1' },
     /** Where the scheduler writes a CPU profile at its end. */
     profile: { type: 'string' },
   },
@@ -52,8 +56,8 @@ interface Figures {
   readonly writtenMiB: number
 }
 
-async function measure(elements: number): Promise<Figures> {
-  const bench = await startBenchCluster()
+async function measure(elements: number, program?: string): Promise<Figures> {
+  const bench = await startBenchCluster({ program })
   try {
     const node = ['--lease-ms', '20000', '--work-dir']
     await bench.start('master', [...node, bench.directory()])
@@ -64,12 +68,7 @@ async function measure(elements: number): Promise<Figures> {
       probe: 'memory',
       execArgv: flags.profile ? ['--cpu-prof', `--cpu-prof-dir=${flags.profile}`] : [],
     })
-    const client = await connectCluster({
-      nats_url: bench.url,
-      nats_credentials: '',
-      cluster: bench.cluster,
-      request_timeout_ms: 60_000,
-    })
+    const client = await schedulerClient(bench)
     try {
       return await runArray(client, scheduler, elements)
     } finally {
@@ -85,7 +84,6 @@ async function runArray(
   scheduler: BenchNode,
   elements: number,
 ): Promise<Figures> {
-  await elected(client)
   const lines = Array.from({ length: elements }, (_, at) => (at % 100 === 7 ? 'bad' : `in-${at}`))
   const bad = lines.filter((line) => line === 'bad').length
   const list = fileToSend(Buffer.from(`${lines.join('\n')}\n`), 'list.txt', '--each')
@@ -126,18 +124,6 @@ async function usageOf(node: BenchNode) {
   return { cpuMs, heldBytes: heapBytes + externalBytes, writtenBytes: Number(written) }
 }
 
-/** Resolves when the scheduler leads. */
-async function elected(client: ClusterClient): Promise<void> {
-  for (;;) {
-    try {
-      await callScheduler(client, GetJobs, {})
-      return
-    } catch (error) {
-      if ((error as { code?: unknown }).code !== 'NO_SCHEDULER') throw error
-    }
-  }
-}
-
 /** Resolves when the run meets the condition, or has ended. */
 async function runWith(client: ClusterClient, condition: (run: RunState) => boolean) {
   for (;;) {
@@ -148,13 +134,21 @@ async function runWith(client: ClusterClient, condition: (run: RunState) => bool
 }
 
 const small = await measure(Math.ceil(largest / 10))
-const large = await measure(largest)
+const { own: large, baseline } = await besideBaseline(Number(flags.repeats), (program) =>
+  measure(largest, program),
+)
 if (json)
   process.stdout.write(
-    `${JSON.stringify({ benchmark: 'arrays', runs: [small, large] }, null, 2)}\n`,
+    `${JSON.stringify({ benchmark: 'arrays', runs: [small, large], baseline }, null, 2)}\n`,
   )
 else {
-  const head = ['elements', String(small.elements), String(large.elements), 'factor']
+  const head = [
+    'elements',
+    String(small.elements),
+    String(large.elements),
+    'factor',
+    ...baselineHead,
+  ]
   const table = new Table({ head, style: { head: [], border: [] } })
   const rows = {
     finished: 'finished',
@@ -166,7 +160,8 @@ else {
   }
   for (const [key, title] of Object.entries(rows) as Array<[keyof Figures, string]>) {
     const figures = [small[key], large[key], large[key] / small[key]]
-    table.push([title, ...figures.map((each) => String(Number(each.toFixed(1))))])
+    const cells = figures.map((each) => String(Number(each.toFixed(1))))
+    table.push([title, ...cells, ...baselineCells(large[key], baseline?.[key])])
   }
   process.stdout.write(`${table}\n`)
 }

@@ -66,7 +66,7 @@ const measured: Record<'open' | 'secured', Figures[]> = { open: [], secured: [] 
 for (let round = 0; round < rounds; round++) {
   for (const kind of ['open', 'secured'] as const) {
     const secured = kind === 'secured'
-    const bench = await startBenchCluster('bench', secured)
+    const bench = await startBenchCluster({ secured })
     try {
       measured[kind].push(await measure(bench, secured))
     } finally {

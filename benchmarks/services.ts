@@ -4,9 +4,11 @@
  * master and scheduler are real.
  *
  * node build/benchmarks/services.js [--quick] [--json] [--services N] [--instances N]
+ *     [--repeats N] [--profile DIR]
  *
  * The reference is a framework that launches the same number of tasks without any records. The
- * difference is the scheduler's bookkeeping, including a write before each launch.
+ * difference is the scheduler's bookkeeping, including a write before each launch. With
+ * BASELINE, the `dist/src/cli/main.js` of another release, that release takes turns with this one.
  */
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
@@ -14,6 +16,7 @@ import { ApplyWork, ScaleService } from '../protocol/work/index.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import { callScheduler } from '../src/submit/client.ts'
+import { baselineCells, baselineHead, besideBaseline } from './support/baseline.ts'
 import { agentsAdded, simulatedAgentsModule, startBenchCluster } from './support/bench-cluster.ts'
 import { median } from './support/statistics.ts'
 import { applyWork, schedulerClient, untilRunning } from './support/work.ts'
@@ -24,6 +27,9 @@ const { values: flags } = parseArgs({
     json: { type: 'boolean', default: false },
     services: { type: 'string' },
     instances: { type: 'string' },
+    repeats: { type: 'string' },
+    /** Where the scheduler writes a CPU profile at its end. */
+    profile: { type: 'string' },
   },
 })
 const { quick, json } = flags
@@ -31,12 +37,10 @@ const services = Number(flags.services ?? (quick ? 20 : 1000))
 const instances = Number(flags.instances ?? 10)
 const agents = quick ? 50 : 1000
 const changes = quick ? 3 : 20
+const repeats = Number(flags.repeats ?? (quick ? 1 : 3))
 const pollMs = 20
 
-interface Report {
-  readonly benchmark: 'services'
-  readonly services: number
-  readonly instances: number
+interface Figures {
   /**
    * Time from applying the document until all instances run, and until a framework without records
    * has as many tasks.
@@ -59,15 +63,17 @@ const document = (count: number) => ({
   update: { healthy_after: 0 },
 })
 
-async function run(): Promise<Report> {
-  const bench = await startBenchCluster()
+async function measure(program: string | undefined): Promise<Figures> {
+  const bench = await startBenchCluster({ program })
   try {
     await bench.start('master', ['--work-dir', bench.directory(), '--lease-ms', '20000'])
     await agentsAdded(bench, agents, () =>
       bench.start(simulatedAgentsModule, ['--count', String(agents), '--task-ms', '-1']),
     )
     const plainSeconds = await plainLaunch(bench)
-    const scheduler = await bench.start('scheduler', ['--work-dir', bench.directory()])
+    const scheduler = await bench.start('scheduler', ['--work-dir', bench.directory()], {
+      execArgv: flags.profile ? ['--cpu-prof', `--cpu-prof-dir=${flags.profile}`] : [],
+    })
     const client = await schedulerClient(bench)
     try {
       const names = Array.from({ length: services }, (_, index) => `service-${index}`)
@@ -94,9 +100,6 @@ async function run(): Promise<Report> {
         scales.push(performance.now() - scaleBegin)
       }
       return {
-        benchmark: 'services',
-        services,
-        instances,
         runningSeconds,
         plainSeconds,
         planMs: median(plans),
@@ -133,21 +136,28 @@ async function plainLaunch({ nats, cluster }: Parameters<typeof agentsAdded>[0])
   return seconds
 }
 
-const report = await run()
-if (json) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`)
-else {
-  const table = new Table({ head: ['', 'figure'], style: { head: [], border: [] } })
-  const { runningSeconds, plainSeconds, planMs, scaleMs } = report
-  table.push(
-    [
-      `${services} services of ${instances} instances all run after`,
-      `${runningSeconds.toFixed(1)} s`,
-    ],
-    ['as many tasks of a framework without books', `${plainSeconds.toFixed(1)} s`],
-    ['a change is planned in', `${planMs.toFixed(1)} ms`],
-    ['one more instance runs after', `${scaleMs.toFixed(0)} ms`],
-    ['scheduler CPU-ms/task', report.schedulerCpuMsPerTask.toFixed(2)],
-    ['scheduler resident MiB', report.schedulerMiB.toFixed(0)],
-  )
+const { own, baseline } = await besideBaseline(repeats, measure)
+if (json) {
+  const report = { benchmark: 'services', services, instances, ...own, baseline }
+  process.stdout.write(`${JSON.stringify(report, null, 2)}\n`)
+} else {
+  const table = new Table({
+    head: ['', 'figure', ...baselineHead],
+    style: { head: [], border: [] },
+  })
+  const rows: ReadonlyArray<readonly [key: keyof Figures, title: string, digits: number]> = [
+    ['runningSeconds', `seconds until ${services} services of ${instances} instances all run`, 1],
+    ['plainSeconds', 'seconds for as many tasks of a framework without books', 1],
+    ['planMs', 'ms to plan a change', 1],
+    ['scaleMs', 'ms until one more instance runs', 0],
+    ['schedulerCpuMsPerTask', 'scheduler CPU-ms/task', 2],
+    ['schedulerMiB', 'scheduler resident MiB', 0],
+  ]
+  for (const [key, title, digits] of rows)
+    table.push([
+      title,
+      own[key].toFixed(digits),
+      ...baselineCells(own[key], baseline?.[key], digits),
+    ])
   process.stdout.write(`${table}\n`)
 }

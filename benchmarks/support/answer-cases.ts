@@ -54,7 +54,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
 async function withMaster<T>(
   run: (bench: BenchCluster, master: BenchNode, prober: Prober) => Promise<T>,
 ): Promise<T> {
-  const bench = await startBenchCluster(cluster)
+  const bench = await startBenchCluster({ cluster })
   const prober = await Prober.start(bench.url)
   try {
     const flags = ['--work-dir', bench.directory(), '--lease-ms', String(leaseMs)]

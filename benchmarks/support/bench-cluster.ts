@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, credsAuthenticator, type NatsConnection } from 'nats'
 import { receiveFlood } from '../../src/bench/bare-nats.ts'
-import { localHost } from '../../src/bench/hosts.ts'
+import { localHost, simulatedAgentsModule } from '../../src/bench/hosts.ts'
 import { type BenchProcess, Processes } from '../../src/bench/processes.ts'
 import { countAgents } from '../../src/bench/testbed.ts'
 import { freePort } from '../../src/host/up/occupied.ts'
@@ -16,7 +16,7 @@ import { installedFile } from '../../src/installed.ts'
 import { inWindows } from './statistics.ts'
 import type { Turn } from './turn-probe.ts'
 
-export { simulatedAgentsModule } from '../../src/bench/hosts.ts'
+export { simulatedAgentsModule }
 
 /** Arguments with which Node loads a probe into a process. */
 const probes = {
@@ -65,11 +65,21 @@ export interface BenchCluster {
   stop(): Promise<void>
 }
 
-/**
- * Starts a broker and connects to it. `secured`: with accounts and TLS. Nodes are then admins,
- * because simulated agents need more mailboxes than a real one, and the benchmark is an operator.
- */
-export async function startBenchCluster(cluster = 'bench', secured = false): Promise<BenchCluster> {
+export interface ClusterOptions {
+  /** Default: `bench`. */
+  readonly cluster?: string
+  /**
+   * With accounts and TLS. Nodes are then admins, because simulated agents need more mailboxes than a
+   * real one, and the benchmark is an operator.
+   */
+  readonly secured?: boolean
+  /** The `dist/src/cli/main.js` of another release, which then runs all nodes and simulated agents. */
+  readonly program?: string | undefined
+}
+
+/** Starts a broker and connects to it. */
+export async function startBenchCluster(options: ClusterOptions = {}): Promise<BenchCluster> {
+  const { cluster = 'bench', secured = false, program } = options
   const processes = new Processes()
   processes.failed.catch(({ message }: Error) => {
     process.stderr.write(`${message}\n`)
@@ -100,12 +110,15 @@ export async function startBenchCluster(cluster = 'bench', secured = false): Pro
     broker: server,
     directory,
     async start(module, flags, { name = `node-${started++}`, execArgv = [], probe } = {}) {
-      const command = installedFile(
-        probe === 'turns' ? 'benchmarks/support/unbundled-main' : 'src/cli/main',
-      )
+      const own = probe === 'turns' ? 'benchmarks/support/unbundled-main' : 'src/cli/main'
+      const command = program ?? installedFile(own)
+      const hosted =
+        program !== undefined && module === simulatedAgentsModule
+          ? join(program, '../../../actors/simulated-agents/index.js')
+          : module
       const args = [...(probe === undefined ? [] : probes[probe]), ...execArgv, command, 'start']
       args.push('--cluster', cluster, '--name', name, ...login, '--log-level', 'warn')
-      const { child, ...node } = await processes.start(name, [...args, module, ...flags], url)
+      const { child, ...node } = await processes.start(name, [...args, hosted, ...flags], url)
       const ask = <T>() =>
         new Promise<T>((resolve) => {
           child.once('message', (answer) => resolve(answer as T))

@@ -46,7 +46,7 @@ export async function webUnderLoad({
   steps: wanted,
   onStep,
 }: WebOptions): Promise<StepLoad[]> {
-  const bench = await startBenchCluster('traffic')
+  const bench = await startBenchCluster({ cluster: 'traffic' })
   try {
     const world = await start(bench, instances)
     const all: StepLoad[] = []
