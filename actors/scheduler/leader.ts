@@ -24,6 +24,7 @@ import {
   storedAs,
   storedUnder,
 } from './core/store.ts'
+import { Surveyor } from './core/survey.ts'
 import { jobPrefix, servicePrefix } from './core/workload.ts'
 import { namedPrefix } from './data/mounts.ts'
 import { removedTasksIn } from './data/removed-tasks.ts'
@@ -234,6 +235,7 @@ function createState(
   const restore = restoreIn(loaded)
   const restoredMs = restore && (restore.restored_ms ?? Math.floor(cx.now()))
   const exclusive = new Exclusive(cx, restoredMs)
+  const books = new Books(roles)
   let isDeferred = isUnused
   const core: Core = {
     cx,
@@ -250,7 +252,8 @@ function createState(
     dirty: new Set(),
     plans: new Map(),
     tasks: new Map(),
-    books: new Books(roles),
+    books,
+    surveyor: new Surveyor(cx, books, () => scheduleEvaluation(state)),
     containers: new WeakMap(),
     maintenance: new Map(),
     begin() {

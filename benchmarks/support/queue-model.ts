@@ -1,6 +1,7 @@
 /** The books and the queue of a scheduler without a cluster, to measure and to test single decisions. */
 import { Books } from '../../actors/scheduler/core/books.ts'
 import type { TaskGroup } from '../../actors/scheduler/core/groups.ts'
+import type { ClusterSurvey } from '../../actors/scheduler/core/survey.ts'
 import type { TaskRecord } from '../../actors/scheduler/core/task-records.ts'
 import { priorityOf, type Workload } from '../../actors/scheduler/core/workload.ts'
 import { trialRequest } from '../../actors/scheduler/placement/fit.ts'
@@ -11,7 +12,6 @@ import {
   NO_DECISION,
   type Want,
 } from '../../actors/scheduler/placement/queue/model.ts'
-import type { ClusterSurvey } from '../../actors/scheduler/placement/survey.ts'
 import type { Waiter } from '../../actors/scheduler/placement/waiter.ts'
 import type { AgentState, Resource } from '../../protocol/v1/index.ts'
 import { type SomeAmounts, toAmounts } from '../../src/workloads/fit/amounts.ts'
@@ -57,10 +57,11 @@ export class QueueModel {
       return { agent_info, active: true, total_resources } as AgentState
     })
     this.#survey = {
+      registered: agents,
       agents,
+      awaited: [],
       inactive: new Set(),
       total: toAmounts(amounts, count),
-      ports: [],
       own: { byAgent: new Map(), byTopRole: new Map() },
       weights: new Map(),
       limits: new Map(Object.entries(limits)),

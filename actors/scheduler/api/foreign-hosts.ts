@@ -3,9 +3,10 @@
  * name and a longer path, so such a route takes requests away from another team, and a wildcard
  * catches those for names that it does not own. Only what a call adds is checked.
  */
+import type { ValueRange } from '../../../protocol/v1/resources.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { normalizedPath } from '../../../src/base/input/url-path.ts'
-import { defaultPorts, portRanges } from '../../../src/resources/index.ts'
+import { defaultPorts } from '../../../src/resources/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
 import { teamOfName } from '../../../src/security/acl/team-shares.ts'
 import {
@@ -15,6 +16,7 @@ import {
   type Routed,
   routesOf,
 } from '../../../src/workloads/traffic.ts'
+import type { ClusterSurvey } from '../core/survey.ts'
 import { type Service, versionOf } from '../services/service.ts'
 import type { ServicesState } from '../services/state.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
@@ -142,18 +144,15 @@ function refusalOfPorts(
   reservedPorts: readonly number[],
 ): string | undefined {
   const shared = [...sharedPorts(state)]
-  const offered = state.placement.surveyor.last?.ports
+  const survey = state.placement.surveyor.last
   for (const { kind, listen: port = 0 } of routes) {
     if (kind !== 'udp' && (HOST_PORTS.includes(port) || reservedPorts.includes(port)))
       return `route the port ${port}, which the hosts need for themselves`
     // Proxies have it already, and a grant decides.
     if (kind !== 'udp' && shared.includes(port)) continue
-    if (offered === undefined) return `route the port ${port} until a master has listed the agents`
+    if (survey === undefined) return `route the port ${port} until a master has listed the agents`
     // A proxy on an agent's host would take it from an instance that restarts, and get its requests.
-    // Agents that are unreachable, or join later, most likely have the default ones.
-    const range = [...offered, ...portRanges([defaultPorts])].find(
-      ({ begin, end }) => begin <= port && port <= end,
-    )
+    const range = portsOfAgents(survey).find(({ begin, end }) => begin <= port && port <= end)
     if (range !== undefined)
       return `route the port ${port}, because agents give the ports ${range.begin}-${range.end} to tasks`
   }
@@ -243,4 +242,14 @@ function newPorts(before: Routed | undefined, after: Routed | undefined): RouteD
 function portsIn(documents: Iterable<Routed | undefined>): number {
   const routes = [...documents].flatMap((each) => routesOf(each))
   return new Set(routes.filter(({ listen }) => listen !== undefined).map(portClaim)).size
+}
+
+/** Agents that are unreachable, or join later, most likely have the default ports. */
+function portsOfAgents({ registered, awaited }: ClusterSurvey): ValueRange[] {
+  const all = new Set([
+    ...registered.flatMap(({ total_resources = [] }) => total_resources),
+    ...awaited.flatMap(({ resources = [] }) => resources),
+    defaultPorts,
+  ])
+  return [...all].flatMap(({ name, ranges }) => (name === 'ports' ? (ranges?.range ?? []) : []))
 }

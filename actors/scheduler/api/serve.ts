@@ -209,7 +209,8 @@ function checkAndDispatch(
     if (refusal !== undefined) send(err(refusal))
     else withFacts(placement, complete, () => dispatch(state, complete, caller, format, send))
   }
-  if (caller && isInTeam(caller) && addsPorts(services, call)) placement.surveyor.refresh(decide)
+  if (caller && isInTeam(caller) && addsPorts(services, call))
+    placement.surveyor.read({ notBeforeMs: state.cx.monotonic() }, decide)
   else decide()
 }
 
@@ -225,7 +226,7 @@ function withFacts(state: PlacementState, call: WorkCall, then: () => void): voi
   const needsAgents = (documents: WorkloadDocuments) =>
     hasTies(documents) || mayLackRoom(state, documents) || needsEnforcement(state, documents)
   if (isPlan && needsAgents(documentsOf(call))) {
-    surveyor.refresh(then)
+    surveyor.read({ notBeforeMs: cx.monotonic() }, () => then())
     return
   }
   const isExplained = /^GET_(?:QUEUE|JOBS?|RUN|SERVICES?)$/.test(type)

@@ -2,14 +2,13 @@
 import { decode, encode, type Format, formatOf } from '../../../protocol/codec.ts'
 import { errorReply, type Failure, fail, failure } from '../../../protocol/errors.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import { GetAcls, GetAgent, GetAgents } from '../../../protocol/operator/index.ts'
+import { GetAcls, GetAgent } from '../../../protocol/operator/index.ts'
 import { joinPages } from '../../../protocol/paging.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import type { WorkEvent } from '../../../protocol/routes.ts'
 import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
-import type { AgentState } from '../../../protocol/v1/index.ts'
 import type { ScalingEvent } from '../../../protocol/work/scaling.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { encodeAnswer } from '../../../src/runtime/paging/index.ts'
@@ -48,35 +47,42 @@ export function ask<M extends Message>(
   })
 }
 
+type ListOptions = Addressee & { readonly fields?: object }
+
 /** Reads a list in pages, because in a large cluster it exceeds a message. The time-out is for each. */
-export function readList<M extends Message>(
+export function readPages<M extends Message>(
   cx: Context,
   list: M,
   failed: (error: Failure) => void,
-  then: (whole: Reply<M>) => void,
-  { fields, ...to }: Addressee & { readonly fields?: object } = {},
+  take: (page: Reply<M>, isLast: boolean) => void,
+  { fields, ...to }: ListOptions = {},
 ): void {
-  const pages: object[] = []
   const next = (paging: object) => {
     const payload = { ...fields, page_size: PAGE_SIZE, ...paging } as Payload<M>
     ask(cx, { timeoutMs: PAGE_TIMEOUT_MS, ...to }, list, payload, (page) => {
       if (!page?.ok) return failed(page?.error ?? failure('NO_LEADER', { cluster: cx.cluster }))
       const { next_page_token } = page.value as { readonly next_page_token?: string }
-      pages.push(page.value as object)
-      if (next_page_token === undefined) then(joinPages(pages) as Reply<M>)
-      else next({ page_token: next_page_token })
+      take(page.value, next_page_token === undefined)
+      if (next_page_token !== undefined) next({ page_token: next_page_token })
     })
   }
   next({})
 }
 
-/** All agents, from the master. The scheduler gets offers only while it has something to launch. */
-export function askAgents(
+/** Reads all pages of a list, and joins them. */
+export function readList<M extends Message>(
   cx: Context,
-  then: (agents: Result<readonly AgentState[], Failure>) => void,
+  list: M,
+  failed: (error: Failure) => void,
+  then: (whole: Reply<M>) => void,
+  options?: ListOptions,
 ): void {
-  const failed = (error: Failure) => then(err(error))
-  readList(cx, GetAgents, failed, ({ get_agents }) => then(ok(get_agents.agents)))
+  const pages: object[] = []
+  const take = (page: Reply<M>, isLast: boolean) => {
+    pages.push(page as object)
+    if (isLast) then(joinPages(pages) as Reply<M>)
+  }
+  readPages(cx, list, failed, take, options)
 }
 
 /** Calls `then` with undefined if the agent does not answer. */

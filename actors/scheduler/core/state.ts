@@ -2,6 +2,7 @@
  * What all parts of the leading scheduler share: the workloads with their tasks and plans, and the ways
  * to the outside. Every event marks the affected workloads as dirty and schedules an evaluation.
  */
+
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Offer } from '../../../protocol/v1/index.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
@@ -12,6 +13,7 @@ import type { Books } from './books.ts'
 import type { TaskGroup } from './groups.ts'
 import { type FrameworkRoles, rolesOfName } from './roles.ts'
 import type { RecordStore } from './store.ts'
+import type { Surveyor } from './survey.ts'
 import type { TaskRecord } from './task-records.ts'
 import type { Plan, Workload } from './workload.ts'
 
@@ -48,6 +50,8 @@ export interface Core {
   readonly tasks: Map<string, { readonly workload: Workload; readonly task: TaskRecord }>
   /** The sums of what those tasks use. */
   readonly books: Books
+  /** The view of the cluster: its agents, quotas and weights. */
+  readonly surveyor: Surveyor
   /** Not stored, because a new leader gets the status of each task again. */
   readonly containers: WeakMap<TaskRecord, ContainerId>
   /** When maintenance or a drain begins, by agent id. */

@@ -1,11 +1,12 @@
 /** Finds out why the data of a waiting task is not offered, and says what to do about it. */
+
 import { GetMaintenanceStatus } from '../../../protocol/operator/index.ts'
-import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { TaskGroup, VolumeBinding } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
-import { askAgents, readList } from '../core/requests.ts'
+import { readList } from '../core/requests.ts'
 import { groupsOf } from '../core/state.ts'
+import type { SurveyedAgent } from '../core/survey.ts'
 import type { Workload } from '../core/workload.ts'
 import { lossAdvice, replicaAdvice } from './explain.ts'
 import { isReplica, tasksOfHolders } from './holders.ts'
@@ -72,9 +73,10 @@ function look(state: DataState, then: () => void): void {
     then()
   }
   if (waiting.length === 0) return void done(new Map())
-  askAgents(state.cx, (agents) => {
-    if (!agents.ok) done(state.obstacles)
-    else nameMaintenance(state, waiting, obstaclesAmong(state, waiting, agents.value), done)
+  // An earlier survey may lack volumes that have just been created.
+  state.surveyor.read({ notBeforeMs: state.cx.monotonic() }, (survey) => {
+    if (!survey.ok) return done(state.obstacles)
+    nameMaintenance(state, waiting, obstaclesAmong(state, waiting, survey.value.registered), done)
   })
 }
 
@@ -101,7 +103,11 @@ function nameMaintenance(
   )
 }
 
-function obstaclesAmong(state: DataState, waiting: readonly Data[], agents: readonly AgentState[]) {
+function obstaclesAmong(
+  state: DataState,
+  waiting: readonly Data[],
+  agents: readonly SurveyedAgent[],
+) {
   const obstacles = new Map<string, Obstacle>()
   for (const { holder, binding } of waiting) {
     const kind = obstacleOf(agents, binding)
@@ -111,7 +117,7 @@ function obstaclesAmong(state: DataState, waiting: readonly Data[], agents: read
 }
 
 function obstacleOf(
-  agents: readonly AgentState[],
+  agents: readonly SurveyedAgent[],
   binding: VolumeBinding,
 ): Obstacle['kind'] | undefined {
   const agent = agentOf(agents, binding)
@@ -119,7 +125,7 @@ function obstacleOf(
     return agents.some((each) => each.agent_info.hostname === binding.host) ? 'replaced' : 'silent'
   if (volumesOn(agent, binding).size < Object.keys(binding.volumes).length) return 'deleted'
   if (agent.active) return undefined
-  return agent.deactivated || agent.drain_info !== undefined ? 'inactive' : 'silent'
+  return agent.deactivated ? 'inactive' : 'silent'
 }
 
 /** @param what the name of the data in the text, which begins with a verb */

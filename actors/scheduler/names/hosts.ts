@@ -1,13 +1,13 @@
 /** The addresses that may reach private ports: the agents' and the proxies' addresses. */
+
 import { decode } from '../../../protocol/codec.ts'
 import type { ClusterEvent } from '../../../protocol/events.ts'
 import type { NameEntry } from '../../../protocol/names.ts'
-import { GetAgents } from '../../../protocol/operator/index.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import { isIpAddress } from '../../../src/base/input/ip-address.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { readList } from '../core/requests.ts'
+import type { Surveyor } from '../core/survey.ts'
 import type { Workload } from '../core/workload.ts'
 
 /** Events announce new agents at once, but may be lost. */
@@ -19,6 +19,7 @@ const PROXY_ADDRESSES_MAX = 10_000
 
 export class ClusterHosts {
   readonly #cx: Context
+  readonly #surveyor: Surveyor
   readonly #changed: () => void
   /** The records of services and jobs with private ports. Without any, nobody needs the addresses. */
   readonly #users = new Set<string>()
@@ -28,8 +29,9 @@ export class ClusterHosts {
   readonly #proxies = new Map<string, number>()
   #isSubscribed = false
 
-  constructor(cx: Context, changed: () => void) {
+  constructor(cx: Context, surveyor: Surveyor, changed: () => void) {
     this.#cx = cx
+    this.#surveyor = surveyor
     this.#changed = changed
   }
 
@@ -67,18 +69,16 @@ export class ClusterHosts {
 
   #read(): void {
     const cx = this.#cx
-    const again = (delayMs: number) => {
-      if (this.#users.size > 0) cx.after('cluster hosts', delayMs, () => this.#read())
-    }
-    const failed = () => again(READ_AGAIN_MS)
-    readList(cx, GetAgents, failed, ({ get_agents: { agents, recovered_agents = [] } }) => {
+    this.#surveyor.read({ notBeforeMs: cx.monotonic() }, (survey) => {
       if (this.#users.size === 0) return
-      const infos = [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]
+      cx.after('cluster hosts', survey.ok ? READ_MS : READ_AGAIN_MS, () => this.#read())
+      if (!survey.ok) return
+      const { registered, awaited } = survey.value
+      const infos = [...registered.map(({ agent_info }) => agent_info), ...awaited]
       this.#agents = new Set(infos.flatMap(addressesOf))
       for (const [address, heardMs] of this.#proxies)
         if (cx.monotonic() - heardMs > PROXY_SILENCE_MS) this.#proxies.delete(address)
       this.#changed()
-      again(READ_MS)
     })
   }
 

@@ -70,12 +70,12 @@ export class Names {
   #teams: Acls | undefined
   #isServing = false
 
-  constructor({ cx, records, rules, roles }: Core) {
+  constructor({ cx, records, rules, roles, surveyor }: Core) {
     this.#cx = cx
     this.#records = records
     this.#rules = rules
     this.#defaultRole = roles.main
-    this.hosts = new ClusterHosts(cx, () => this.#publishSoon(HOSTS))
+    this.hosts = new ClusterHosts(cx, surveyor, () => this.#publishSoon(HOSTS))
     this.#published = new PublishedNames([roles.main, roles.storage])
   }
 

@@ -106,7 +106,7 @@ export function admitDrivers(state: PlacementState, waiters: readonly Waiter[]):
   // agent just before.
   for (const { wait } of drivers.filter((each) => each.wait.isSurveyed === undefined)) {
     wait.isSurveyed = false
-    surveyor.refresh(() => {
+    surveyor.read({ notBeforeMs: cx.monotonic() }, () => {
       wait.isSurveyed = true
     })
   }

@@ -85,7 +85,7 @@ export class Adoption {
   #away: ReadonlySet<string> = new Set()
   /** Recorded tasks from before the restore that their agents no longer have. */
   #stale: ReadonlySet<TaskRecord> = new Set()
-  #last: Survey = { agents: [], tasks: new Map(), ended: [], awaited: new Map() }
+  #awaited: Survey['awaited'] = new Map()
   /** Monotonic time of the first survey. */
   #sinceMs: number | undefined
   /** There may be tasks that the last survey lacks, and nothing may start in their place. */
@@ -216,11 +216,10 @@ export class Adoption {
   }
 
   #look(): void {
-    const { cx, driver } = this.#state
     this.#next = 'now'
     this.#hasReturned = false
     this.#ended.clear()
-    survey(cx, driver.frameworkId, (found) => {
+    survey(this.#state, (found) => {
       const isOutdated = this.#next === 'again'
       this.#next = 'none'
       if (found === undefined || this.#waits(found)) return this.#lookSoon()
@@ -232,7 +231,7 @@ export class Adoption {
 
   #lookLater(): void {
     const { cx } = this.#state
-    const isOpen = this.#last.awaited.size + this.#stale.size + this.#volumes.doubts().length > 0
+    const isOpen = this.#awaited.size + this.#stale.size + this.#volumes.doubts().length > 0
     if (this.#next === 'none' && (isOpen || cx.now() < this.restoredMs + WEEK_MS))
       cx.after('adoption', isOpen ? LOOK_MS : LOOK_SELDOM_MS, () => this.#look())
   }
@@ -246,7 +245,7 @@ export class Adoption {
 
   #take(found: Survey): void {
     const state = this.#state
-    this.#last = found
+    this.#awaited = found.awaited
     this.#orphans.clear()
     this.#otherVersions.clear()
     for (const [id, running] of found.tasks) {
@@ -415,7 +414,7 @@ export class Adoption {
     const isNewer = isOtherVersion && isUnconfirmed(service) && works
     // Of two tasks for an instance, the service would keep the one that it has known for longer.
     for (const other of service.members.filter(({ index }) => index === task.index)) {
-      if (this.#last.awaited.has(other.agent_id)) other.state = 'unreachable'
+      if (this.#awaited.has(other.agent_id)) other.state = 'unreachable'
       const hasStaleData = other.agent_id !== task.agent_id && this.#dataOf(running).length > 0
       if (hasStaleData || (isNewer && !this.#otherVersions.has(other.task_id)))
         service.ending = [...(service.ending ?? []), other.task_id]
@@ -450,7 +449,7 @@ export class Adoption {
       this.#state.cx.log('warn', message, { tasks: newer.length })
     }
     this.#write({
-      absent: [...this.#last.awaited.values()].slice(0, LISTED_MAX),
+      absent: [...this.#awaited.values()].slice(0, LISTED_MAX),
       newer: newer.slice(0, LISTED_MAX),
       newer_count: newer.length,
       ...fields,

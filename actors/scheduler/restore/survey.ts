@@ -1,14 +1,14 @@
 /** Asks the master what runs where. */
-import type { Message, Reply } from '../../../protocol/message.ts'
-import { GetAgents, GetTasks } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/message.ts'
+import { GetTasks, type MasterTasks } from '../../../protocol/operator/index.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
-import type { AgentState } from '../../../protocol/v1/state.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import { isPartTaskId, splitTaskId } from '../../../protocol/work/names.ts'
-import type { Context } from '../../../src/runtime/index.ts'
 import { type Origin, originOf } from '../core/labels.ts'
 import { readList } from '../core/requests.ts'
+import type { Core } from '../core/state.ts'
+import type { ClusterSurvey, SurveyedAgent } from '../core/survey.ts'
 
 const TIMEOUT_MS = 10_000
 export interface RunningTask {
@@ -20,7 +20,9 @@ export interface RunningTask {
 }
 
 export interface Survey {
-  readonly agents: readonly AgentState[]
+  /** It shows all that happened before this time (monotonic). */
+  readonly askedMs: number
+  readonly agents: readonly SurveyedAgent[]
   /** The framework's tasks, by id. */
   readonly tasks: ReadonlyMap<string, RunningTask>
   /** Those that have ended, as far as the master remembers them and knows their agents. */
@@ -31,48 +33,54 @@ export interface Survey {
 
 /** Calls `then` with undefined if no master answers. */
 export function survey(
-  cx: Context,
-  frameworkId: string,
+  { cx, surveyor, driver }: Core,
   then: (found: Survey | undefined) => void,
 ): void {
-  const read = <M extends Message>(list: M, next: (whole: Reply<M>) => void) =>
-    readList(cx, list, () => then(undefined), next, { timeoutMs: TIMEOUT_MS })
-  // Agents first: one that returns in between still counts as awaited, and is looked at again.
-  read(GetAgents, ({ get_agents: { agents, recovered_agents } }) => {
-    const infos = [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]
-    const byId = new Map(infos.map((info) => [info.id?.value, info]))
-    read(GetTasks, (ofTasks) => {
-      const { tasks: live, completed_tasks } = ofTasks.get_tasks
-      const own = [...completed_tasks, ...live].filter(
-        ({ framework_id }) => framework_id.value === frameworkId,
-      )
-      const parts = Map.groupBy(
-        own.filter(({ task_id }) => isPartTaskId(task_id.value)),
-        ({ task_id }) => splitTaskId(task_id.value).task_id,
-      )
-      const tasks = new Map<string, RunningTask>()
-      const ended: RunningTask[] = []
-      for (const task of own) {
-        // The main task stands for its instance.
-        if (isPartTaskId(task.task_id.value)) continue
-        const agent = byId.get(task.agent_id.value)
-        if (isTerminal(task.state)) {
-          if (agent !== undefined)
-            ended.push({ task, agent, origin: originOf(task), partStatuses: [] })
-          continue
-        }
-        // Its agent has joined in between.
-        if (agent === undefined) return then(undefined)
-        const id = task.task_id.value
-        const partStatuses = (parts.get(id) ?? []).flatMap(({ statuses }) => statuses?.at(-1) ?? [])
-        tasks.set(id, { task, agent, origin: originOf(task), partStatuses })
-      }
-      const awaited = new Map(
-        recovered_agents.map(({ id, hostname }) => [id?.value ?? '', hostname]),
-      )
-      then({ agents, tasks, ended, awaited })
-    })
+  const askedMs = cx.monotonic()
+  const failed = () => then(undefined)
+  // An earlier survey may lack an agent that has returned with newer data. Agents come before tasks:
+  // one that returns in between still counts as awaited, and is looked at again.
+  surveyor.read({ notBeforeMs: askedMs }, (cluster) => {
+    if (!cluster.ok) return failed()
+    const take = ({ get_tasks }: Reply<typeof GetTasks>) =>
+      then(surveyOf(cluster.value, get_tasks, driver.frameworkId, askedMs))
+    readList(cx, GetTasks, failed, take, { timeoutMs: TIMEOUT_MS })
   })
+}
+
+function surveyOf(
+  { registered: agents, awaited }: ClusterSurvey,
+  { tasks: live, completed_tasks }: MasterTasks,
+  frameworkId: string,
+  askedMs: number,
+): Survey | undefined {
+  const infos = [...agents.map(({ agent_info }) => agent_info), ...awaited]
+  const byId = new Map(infos.map((info) => [info.id?.value, info]))
+  const own = [...completed_tasks, ...live].filter(
+    ({ framework_id }) => framework_id.value === frameworkId,
+  )
+  const parts = Map.groupBy(
+    own.filter(({ task_id }) => isPartTaskId(task_id.value)),
+    ({ task_id }) => splitTaskId(task_id.value).task_id,
+  )
+  const tasks = new Map<string, RunningTask>()
+  const ended: RunningTask[] = []
+  for (const task of own) {
+    // The main task stands for its instance.
+    if (isPartTaskId(task.task_id.value)) continue
+    const agent = byId.get(task.agent_id.value)
+    if (isTerminal(task.state)) {
+      if (agent !== undefined) ended.push({ task, agent, origin: originOf(task), partStatuses: [] })
+      continue
+    }
+    // Its agent has joined in between.
+    if (agent === undefined) return undefined
+    const id = task.task_id.value
+    const partStatuses = (parts.get(id) ?? []).flatMap(({ statuses }) => statuses?.at(-1) ?? [])
+    tasks.set(id, { task, agent, origin: originOf(task), partStatuses })
+  }
+  const hostnames = new Map(awaited.map(({ id, hostname }) => [id?.value ?? '', hostname]))
+  return { askedMs, agents, tasks, ended, awaited: hostnames }
 }
 
 /** When its agent first or last reported on it. */

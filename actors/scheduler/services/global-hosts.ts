@@ -4,13 +4,13 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import type { AgentState } from '../../../protocol/v1/index.ts'
 import { inRanges, portRanges } from '../../../src/resources/index.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { wantedPorts } from '../../../src/workloads/network.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { rolesOfName } from '../core/roles.ts'
+import type { SurveyedAgent } from '../core/survey.ts'
 import { markDirty } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { type RemainingOffer, trialRequest } from '../placement/fit.ts'
@@ -47,7 +47,8 @@ export function followHosts(state: ServicesState, service: Service, record: stri
   const { surveyor, cx } = state.placement
   const survey = surveyor.last
   const pauseMs = (survey?.agents.length ?? 0) <= QUICK_AGENTS_MAX ? QUICK_MS : FRESH_MS
-  if (!surveyor.isFresh(pauseMs)) surveyor.refresh(() => markDirty(state, record))
+  if (!surveyor.isFresh(pauseMs))
+    surveyor.read({ notBeforeMs: cx.monotonic() - pauseMs }, () => markDirty(state, record))
   const given = [survey, service.document, versionToLaunch(service)]
   const isKnown =
     service.hosts !== undefined && inputs.get(service)?.every((each, at) => each === given[at])
@@ -100,7 +101,7 @@ function matchesOf(
 /** A fixed port that another framework has. */
 function portProblem(
   { ports }: Template,
-  agent: AgentState | undefined,
+  agent: SurveyedAgent | undefined,
   task: TaskRecord | undefined,
 ): string | undefined {
   const ranges = portRanges(agent?.allocated_resources)

@@ -1,7 +1,8 @@
 /** Learns the digests of images from agents: those that instances have, and the newest ones of their names. */
+
 import { INSPECTION_MS, InspectImage } from '../../../protocol/image-inspection.ts'
 import type { Reply } from '../../../protocol/message.ts'
-import type { AgentState, TaskStatus } from '../../../protocol/v1/index.ts'
+import type { TaskStatus } from '../../../protocol/v1/index.ts'
 import type { NewestImage } from '../../../protocol/work/index.ts'
 import { roleOfName, splitTaskId } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'
@@ -10,6 +11,7 @@ import { missingFeature } from '../../../src/workloads/fit/features.ts'
 import { isInSandbox } from '../../../src/workloads/images.ts'
 import { ask } from '../core/requests.ts'
 import { afterEach, saveWorkload } from '../core/state.ts'
+import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { withRegistryLogin } from '../secrets/launching.ts'
 import { type Service, type Version, versionOf } from './service.ts'
@@ -62,7 +64,7 @@ export function findNewest(
   state: ServicesState,
   workload: ServiceWorkload,
   names: readonly string[],
-  agents: readonly AgentState[],
+  agents: readonly SurveyedAgent[],
   then: (images: NewestImage[]) => void,
 ): void {
   const { members, homes = {}, completed = [], target } = workload.document
@@ -100,7 +102,7 @@ export function readImage(
   state: ServicesState,
   service: string,
   name: string,
-  agents: readonly AgentState[],
+  agents: readonly SurveyedAgent[],
   then: (found: Pick<Inspected, 'config' | 'problem'>) => void,
   mayReadFiles = false,
 ): void {
@@ -114,11 +116,9 @@ export function readImage(
     )
 }
 
-function ableAgents(agents: readonly AgentState[], isRemote: boolean): string[] {
+function ableAgents(agents: readonly SurveyedAgent[], isRemote: boolean): string[] {
   const features = [isRemote ? 'registry' : 'images'] as const
-  return agents
-    .filter(({ active, agent_info }) => active && !missingFeature(agent_info, features))
-    .map(({ agent_info }) => agent_info.id?.value ?? '')
+  return agents.filter(({ agent_info }) => !missingFeature(agent_info, features)).map(idOf)
 }
 
 function lookUp(

@@ -1,15 +1,16 @@
 /** Deletes what a transfer leaves: the former volumes, or after a failure the new ones. */
+
 import { DestroyVolumes, UnreserveResources } from '../../../protocol/operator/index.ts'
-import type { AgentState } from '../../../protocol/v1/state.ts'
 import { CloseVolumes } from '../../../protocol/volume-copies.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import type { VolumeBinding } from '../core/groups.ts'
+import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import { bindingOf, saveHolder } from '../data/holders.ts'
 import { type DataState, removeTransfer } from '../data/state.ts'
 import type { Holder } from '../data/subjects.ts'
 import { partsOf, type Transfer } from '../data/transfer.ts'
 import { bindingIdOf } from '../data/volumes/bindings.ts'
-import { agentOf, idOf, volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
+import { agentOf, volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
 import { enter, listAgents, pause, request, type Steps, saveRecord, waitFor } from './steps.ts'
 import { sideId } from './switch.ts'
 
@@ -75,8 +76,8 @@ function* remove(
   { holder, binding, side, isObsolete }: Leftover,
 ): Steps<boolean> {
   const { cx } = state
-  const find = function* (): Steps<AgentState | undefined> {
-    const agents = yield* listAgents(cx)
+  const find = function* (): Steps<SurveyedAgent | undefined> {
+    const agents = yield* listAgents(state)
     return agents.ok ? agentOf(agents.value, binding) : undefined
   }
   const found = yield* find()

@@ -1,18 +1,17 @@
 /** Finds the agents that could get the volumes of a transfer. Pure. */
 
 import type { Offer, OfferOperation } from '../../../protocol/v1/index.ts'
-import type { AgentState } from '../../../protocol/v1/state.ts'
 import { resources, subtract, unallocate } from '../../../src/resources/index.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { VACATE_MS } from '../core/state.ts'
+import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import type { Member } from '../data/colocation.ts'
 import type { DataState } from '../data/state.ts'
 import { bindingPrefixOf, type Host, isSameHolder, nameOf } from '../data/subjects.ts'
 import type { Part } from '../data/transfer.ts'
 import { NAMED_FOLDER } from '../data/volumes/named.ts'
-import { idOf } from '../data/volumes/on-agents.ts'
 import { tryMembers } from '../placement/colocated-host.ts'
 import { RemainingOffer, trialRequest } from '../placement/fit.ts'
 import { wholeOffer } from '../placement/survey.ts'
@@ -40,7 +39,7 @@ export interface WantedVolumes {
  */
 export function placesFor(
   state: DataState,
-  agents: readonly AgentState[],
+  agents: readonly SurveyedAgent[],
   wanted: readonly WantedVolumes[],
   members: readonly Member[],
   mustFit: boolean,
@@ -126,7 +125,7 @@ function takeRoom(
   return { binding: binding as VolumeBinding, operations, near }
 }
 
-function freeOffer(agent: AgentState, role: string): Offer {
+function freeOffer(agent: SurveyedAgent, role: string): Offer {
   const used = unallocate(resources(agent.allocated_resources ?? []))
   const free = subtract(resources(agent.total_resources ?? []), used)
   return {

@@ -1,12 +1,13 @@
 /** Finds the sources of a transfer, and chooses and reserves its targets. */
+
 import type { Failure } from '../../../protocol/errors.ts'
 import { CreateVolumes, ReserveResources } from '../../../protocol/operator/index.ts'
 import type { Result } from '../../../protocol/result.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
-import type { AgentState } from '../../../protocol/v1/state.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { attributePattern } from '../../../src/resources/attribute-pattern.ts'
 import { hasLiveMounts } from '../../../src/workloads/import/compose/site.ts'
+import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import type { Member } from '../data/colocation.ts'
 import { splitText } from '../data/explain.ts'
 import { bindingOf, declaredSizes } from '../data/holders.ts'
@@ -19,7 +20,7 @@ import {
   type Transfer,
   type TransferRecord,
 } from '../data/transfer.ts'
-import { agentOf, idOf, volumeIds } from '../data/volumes/on-agents.ts'
+import { agentOf, volumeIds } from '../data/volumes/on-agents.ts'
 import { colocationOf, folderIn, type TransferRequest } from './parts.ts'
 import { type Destination, placesFor, type WantedVolumes } from './places.ts'
 import { agentsNow, answers, findSource, globalHostOf } from './sources.ts'
@@ -136,7 +137,7 @@ function keepOtherSources(record: TransferRecord, moving: readonly WantedVolumes
 function groupHostOf(
   state: DataState,
   record: TransferRecord,
-  agents: readonly AgentState[],
+  agents: readonly SurveyedAgent[],
   to: string | undefined,
 ): string | undefined {
   const parts = partsOf(record)
@@ -196,7 +197,7 @@ function* choose(
   state: DataState,
   record: TransferRecord,
   wanted: readonly WantedVolumes[],
-  candidates: readonly AgentState[],
+  candidates: readonly SurveyedAgent[],
   preferred: string | undefined,
 ): Steps<Destination> {
   const members = colocationOf(state, subjectOf(record))?.members ?? []
@@ -218,7 +219,7 @@ function* choose(
 }
 
 /** Whether it mounts folders beside a Compose file that none of the agents has. */
-function isPinned({ template, place }: Member, agents: readonly AgentState[]): boolean {
+function isPinned({ template, place }: Member, agents: readonly SurveyedAgent[]): boolean {
   if (!hasLiveMounts(template) || place.on.host === undefined) return false
   const matches = attributePattern(place.on.host)
   return matches.ok && !agents.some(({ agent_info }) => matches.value(agent_info.hostname))

@@ -144,7 +144,7 @@ export function* followProvisional(state: DataState, restore: Restore): Steps {
   const isDue = cx.monotonic() - (restore.lookedMs ?? Number.NEGATIVE_INFINITY) >= LOOK_MS
   if (isDue && active().some(({ is_forced }) => !is_forced)) {
     restore.lookedMs = cx.monotonic()
-    const agents = yield* listAgents(cx)
+    const agents = yield* listAgents(state)
     for (const data of agents.ok ? active().filter(({ is_forced }) => !is_forced) : []) {
       const agent = agents.ok && agents.value.find((each) => volumesOn(each, data.binding).size > 0)
       if (!agent) continue

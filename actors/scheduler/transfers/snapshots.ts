@@ -1,4 +1,5 @@
 /** Makes the agents follow the record of a service's restores (restore.ts), one step at a time. */
+
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import {
   CloseVolumes,
@@ -11,6 +12,7 @@ import { defined } from '../../../src/base/defined.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { type StoredRecord, storedUnder } from '../core/store.ts'
+import { idOf } from '../core/survey.ts'
 import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
 import {
   type OpenRestore,
@@ -24,7 +26,7 @@ import {
 import { describeReplaced, hasSwitched, isCurrent, lostDataOf } from '../data/restores.ts'
 import { addRestore, type DataState, removeRestore } from '../data/state.ts'
 import { type Data, type Holder, isSameHolder } from '../data/subjects.ts'
-import { agentOf, idOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
+import { agentOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
 import { serviceWorkloads } from '../services/workload.ts'
 import { followProvisional, resumeProvisional } from './provisional.ts'
 import {
@@ -377,7 +379,7 @@ function* attempt(
 ): Steps<'done' | 'again' | 'away'> {
   if (!isCurrent(state, data))
     return lostDataOf(state, data.holder)?.binding.id === data.binding.id ? 'away' : 'done'
-  const agents = yield* listAgents(state.cx)
+  const agents = yield* listAgents(state)
   if (!agents.ok) return 'again'
   const found = agentOf(agents.value, data.binding)
   if (found === undefined) return 'away'

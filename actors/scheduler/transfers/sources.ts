@@ -1,14 +1,15 @@
 /** Finds the volumes that a transfer reads, or that it gives back. */
+
 import { GetHealth } from '../../../protocol/operator/index.ts'
-import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { VolumeBinding } from '../core/groups.ts'
+import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { lossAdvice, replicaAdvice } from '../data/explain.ts'
 import { bindingOf, declaredSizes, isReplica, tasksOfHolders } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
 import { type Holder, type Host, titleOf } from '../data/subjects.ts'
 import type { TransferRecord } from '../data/transfer.ts'
-import { agentOf, idOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
+import { agentOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
 import { otherBindingsOf, unrecordedOf } from '../data/volumes/unrecorded.ts'
 import { isGlobal } from '../services/global.ts'
 import { serviceOf } from '../services/workload.ts'
@@ -18,12 +19,12 @@ import { listAgents, pause, request, type Steps, TransferFailure } from './steps
 const ATTEMPTS_MAX = 20
 const RECONCILE_MS = 1000
 
-export function* agentsNow({ cx }: DataState): Steps<readonly AgentState[]> {
+export function* agentsNow(state: DataState): Steps<readonly SurveyedAgent[]> {
   for (let attempt = 1; ; attempt++) {
-    const agents = yield* listAgents(cx)
+    const agents = yield* listAgents(state)
     if (agents.ok) return agents.value
     if (attempt === ATTEMPTS_MAX) throw new TransferFailure(agents.error.message, agents.error.code)
-    yield* pause(cx, 500)
+    yield* pause(state.cx, 500)
   }
 }
 
@@ -91,7 +92,7 @@ export function* findSource(
   state: DataState,
   { kind, notes }: TransferRecord,
   holder: Holder,
-  agents: readonly AgentState[],
+  agents: readonly SurveyedAgent[],
 ): Steps<VolumeBinding | undefined> {
   const home = bindingOf(state, holder)
   if (kind !== 'restore' && home?.used !== true)

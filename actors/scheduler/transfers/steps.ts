@@ -5,12 +5,12 @@
 
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import type { Result } from '../../../protocol/result.ts'
+import { ok, type Result } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { Context } from '../../../src/runtime/index.ts'
-import { type Addressee, ask, askAgents } from '../core/requests.ts'
-import { scheduleEvaluation } from '../core/state.ts'
+import { type Addressee, ask } from '../core/requests.ts'
+import { type Core, scheduleEvaluation } from '../core/state.ts'
+import type { Surveyed, SurveyedAgent } from '../core/survey.ts'
 import { markDirty } from '../core/tables.ts'
 import { usersOf } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
@@ -74,8 +74,15 @@ export function request<M extends Message>(
   )
 }
 
-export function listAgents(cx: Context): Steps<Result<readonly AgentState[], Failure>> {
-  return waitFor((resume) => askAgents(cx, resume))
+/** A transfer acts on the answer, so the survey begins after the question. */
+export function* listAgents({
+  cx,
+  surveyor,
+}: Core): Steps<Result<readonly SurveyedAgent[], Failure>> {
+  const survey = yield* waitFor<Surveyed>((resume) =>
+    surveyor.read({ notBeforeMs: cx.monotonic() }, resume),
+  )
+  return survey.ok ? ok(survey.value.registered) : survey
 }
 
 export function* saveRecord(state: DataState, { record }: Transfer): Steps {

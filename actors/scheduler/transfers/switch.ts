@@ -1,13 +1,15 @@
 /** The last step of a transfer, which a new leader completes. */
+
 import { SwitchVolumes } from '../../../protocol/volume-copies.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { afterEach } from '../core/state.ts'
+import { idOf } from '../core/survey.ts'
 import { bindingOf, setBinding } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
 import type { Host } from '../data/subjects.ts'
 import { type Part, partsOf, type Transfer, type TransferRecord } from '../data/transfer.ts'
 import { volumeId } from '../data/volumes/bindings.ts'
-import { agentOf, idOf } from '../data/volumes/on-agents.ts'
+import { agentOf } from '../data/volumes/on-agents.ts'
 import { folderIn } from './parts.ts'
 import { listAgents, pause, request, type Steps, TransferFailure, waitFor } from './steps.ts'
 
@@ -63,7 +65,7 @@ export function* switchInPlace(state: DataState, { record }: Transfer): Steps {
     if (!outcome.ok && ['CONFLICT', 'NOT_FOUND'].includes(outcome.error.code))
       throw new TransferFailure(`${host}: ${outcome.error.message}`)
     yield* pause(cx, outcome.ok ? PAUSE_MS : KEEP_OPEN_MS)
-    const agents = outcome.ok ? undefined : yield* listAgents(cx)
+    const agents = outcome.ok ? undefined : yield* listAgents(state)
     const found = agents?.ok ? agentOf(agents.value, parts[0]?.target as VolumeBinding) : undefined
     if (found !== undefined) agent = idOf(found)
   }

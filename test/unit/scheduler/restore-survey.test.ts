@@ -15,9 +15,6 @@ function task(id: string, ...states: string[]) {
 
 test('an instance comes with the last statuses of its parts, which name their images', () => {
   const answers = {
-    GET_AGENTS: {
-      get_agents: { agents: [{ agent_info: { id: { value: 'A' } } }], recovered_agents: [] },
-    },
     GET_TASKS: {
       get_tasks: {
         tasks: [
@@ -34,8 +31,14 @@ test('an instance comes with the last statuses of its parts, which name their im
   }
   const request = (_subject, call, _options, then) =>
     then(ok(encode(answers[decode(call).value.value.type])))
+  const cluster = { registered: [{ agent_info: { id: { value: 'A' } } }], awaited: [] }
   const found = []
-  survey({ cluster: 'meseta', request }, 'F', ({ tasks }) => found.push(...tasks.values()))
+  const core = {
+    cx: { cluster: 'meseta', request, monotonic: () => 0 },
+    surveyor: { read: (_age, then) => then(ok(cluster)) },
+    driver: { frameworkId: 'F' },
+  }
+  survey(core, ({ tasks }) => found.push(...tasks.values()))
   assert.equal(
     found.map(({ partStatuses }) => partStatuses.map((each) => [each.task_id.value, each.state])),
     [

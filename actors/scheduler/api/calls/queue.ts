@@ -26,7 +26,7 @@ export const queueCalls: Handlers<PlacementState, 'GET_QUEUE'> = {
         answer.listed({ get_queue: { queue: queueOf(state, caller, starved) } }),
       )
     if (state.surveyor.isFresh(SURVEY_MS)) list()
-    else state.surveyor.refresh(list)
+    else state.surveyor.read({ notBeforeMs: state.cx.monotonic() - SURVEY_MS }, list)
   },
 }
 

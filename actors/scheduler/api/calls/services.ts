@@ -10,7 +10,6 @@ import { imagesOf, pullPolicyOf } from '../../../../src/workloads/images.ts'
 import { shadowedClaims } from '../../../../src/workloads/route-claims.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
 import { conflict, explained, invalid, maybe, notFound } from '../../core/reasons.ts'
-import { askAgents } from '../../core/requests.ts'
 import { afterEach } from '../../core/state.ts'
 import { restoreStateOf } from '../../data/restores.ts'
 import { whenWatched } from '../../data/watch.ts'
@@ -114,14 +113,14 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
   },
 
   GET_NEWEST_IMAGES(state, { get_newest_images: { name, images } }, answer) {
-    askAgents(state.cx, (agents) =>
+    state.surveyor.read({ notBeforeMs: state.cx.monotonic() }, (survey) =>
       withService(state, name, answer, (workload) => {
-        if (!agents.ok) return answer.refused(agents.error)
+        if (!survey.ok) return answer.refused(survey.error)
         const document = documentOf(workload.document)
         const names = imagesOf(document).filter(
           (each) => images?.includes(each) ?? pullPolicyOf(document, each) !== 'never',
         )
-        findNewest(state, workload, names, agents.value, (images) =>
+        findNewest(state, workload, names, survey.value.agents, (images) =>
           answer.done({ get_newest_images: { images } }),
         )
       }),
@@ -129,13 +128,13 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
   },
 
   READ_IMAGE(state, { read_image: { name, image } }, answer, caller) {
-    askAgents(state.cx, (agents) => {
-      if (!agents.ok) return answer.refused(agents.error)
+    state.surveyor.read({ notBeforeMs: state.cx.monotonic() }, (survey) => {
+      if (!survey.ok) return answer.refused(survey.error)
       readImage(
         state,
         name,
         image,
-        agents.value,
+        survey.value.agents,
         (read_image) => answer.done({ read_image }),
         caller === undefined,
       )
@@ -271,7 +270,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
   },
 
   REBALANCE_SERVICE(state, { rebalance_service: { name } }, answer) {
-    askAgents(state.cx, (agents) =>
+    state.surveyor.read({ notBeforeMs: state.cx.monotonic() }, (survey) =>
       withService(state, name, answer, (workload) => {
         const { document: service } = workload
         if (hasStorage(service))
@@ -280,8 +279,8 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
           return answer.refused(invalid(`${name} is global, so its instances cannot move`))
         if (service.update !== undefined)
           return answer.refused(invalid(`${name} is being updated: try again afterwards`))
-        if (!agents.ok) return answer.refused(agents.error)
-        if (movingCount(service) === 0) rebalance(state, service, agents.value)
+        if (!survey.ok) return answer.refused(survey.error)
+        if (movingCount(service) === 0) rebalance(state, service, survey.value.registered)
         const moving = movingCount(service)
         answer.save(workload, () => ({ rebalance_service: { moving } }))
       }),

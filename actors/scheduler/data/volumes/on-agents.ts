@@ -1,12 +1,12 @@
 /** Finds the volumes of a binding among the resources of agents. Pure. */
-import type { AgentState, Resource } from '../../../../protocol/v1/index.ts'
+
+import type { Resource } from '../../../../protocol/v1/index.ts'
 import { mapValues } from '../../../../src/base/map-values.ts'
 import type { VolumeBinding } from '../../core/groups.ts'
+import { idOf, type SurveyedAgent } from '../../core/survey.ts'
 import { volumeId } from './bindings.ts'
 
-export function idOf({ agent_info }: AgentState): string {
-  return agent_info.id?.value ?? ''
-}
+export { idOf }
 
 /** Ids, by directory. */
 export function volumeIds(binding: VolumeBinding): Record<string, string> {
@@ -14,7 +14,7 @@ export function volumeIds(binding: VolumeBinding): Record<string, string> {
 }
 
 /** The volumes of a binding that an agent has, by directory. */
-export function volumesOn(agent: AgentState, binding: VolumeBinding): Map<string, Resource> {
+export function volumesOn(agent: SurveyedAgent, binding: VolumeBinding): Map<string, Resource> {
   const all = agent.total_resources ?? []
   return new Map(
     Object.entries(volumeIds(binding)).flatMap(([folder, id]) => {
@@ -26,9 +26,9 @@ export function volumesOn(agent: AgentState, binding: VolumeBinding): Map<string
 
 /** The agent may have a new id (moved.ts). */
 export function agentOf(
-  agents: readonly AgentState[],
+  agents: readonly SurveyedAgent[],
   binding: VolumeBinding,
-): AgentState | undefined {
+): SurveyedAgent | undefined {
   return (
     agents.find((each) => idOf(each) === binding.agent_id) ??
     agents.find((each) => volumesOn(each, binding).size > 0)
@@ -36,7 +36,7 @@ export function agentOf(
 }
 
 /** A binding as its agent has it now: volumes may have grown, or been deleted. */
-export function presentOn(agent: AgentState, binding: VolumeBinding): VolumeBinding {
+export function presentOn(agent: SurveyedAgent, binding: VolumeBinding): VolumeBinding {
   const sizes = [...volumesOn(agent, binding)].map(([folder, { scalar }]) => [
     folder,
     scalar?.value ?? 0,

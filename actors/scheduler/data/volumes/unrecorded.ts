@@ -2,10 +2,11 @@
  * Finds volumes of an instance, or of named storage, that its record does not name. It may have got them
  * after the backup that the record comes from, or have given them up. Only a person can tell which.
  */
-import type { AgentState } from '../../../../protocol/v1/state.ts'
+
 import { defined } from '../../../../src/base/defined.ts'
 import type { VolumeBinding } from '../../core/groups.ts'
 import { rolesOfName } from '../../core/roles.ts'
+import type { SurveyedAgent } from '../../core/survey.ts'
 import { bindingOf, declaredSizes } from '../holders.ts'
 import type { DataState } from '../state.ts'
 import { bindingPrefixOf, type Holder, nameOf } from '../subjects.ts'
@@ -16,7 +17,7 @@ import { presentOn } from './on-agents.ts'
 export function unrecordedOf(
   state: DataState,
   holder: Holder,
-  agents: readonly AgentState[],
+  agents: readonly SurveyedAgent[],
 ): VolumeBinding[] {
   const { length } = Object.keys(declaredSizes(state, holder))
   return otherBindingsOf(state, holder, agents).filter(
@@ -28,7 +29,7 @@ export function unrecordedOf(
 export function otherBindingsOf(
   state: DataState,
   holder: Holder,
-  agents: readonly AgentState[],
+  agents: readonly SurveyedAgent[],
 ): VolumeBinding[] {
   const storage = declaredSizes(state, holder)
   const role = rolesOfName(state.roles, nameOf(holder)).storage

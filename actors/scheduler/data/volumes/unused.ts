@@ -2,15 +2,17 @@
  * The volumes that agents have for a service, but that it does not use: a lost host has brought them
  * back, or the service has adopted others. Only what operators are shown depends on this.
  */
-import type { AgentState, Resource } from '../../../../protocol/v1/index.ts'
+
+import type { Resource } from '../../../../protocol/v1/index.ts'
 import { StatVolumes } from '../../../../protocol/volume-copies.ts'
 import type { UnusedVolume } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { instanceOfVolume, storageOfVolume } from '../../../../src/resources/service-storage.ts'
 import { usesStorage } from '../../../../src/workloads/storage.ts'
 import { storageOf } from '../../../../src/workloads/uses.ts'
-import { ask, askAgents } from '../../core/requests.ts'
+import { ask } from '../../core/requests.ts'
 import { afterEach, saveWorkload } from '../../core/state.ts'
+import type { SurveyedAgent } from '../../core/survey.ts'
 import { servicePrefix, type Workload } from '../../core/workload.ts'
 import { usersOf } from '../holders.ts'
 import type { DataState } from '../state.ts'
@@ -28,7 +30,7 @@ const LISTED_MAX = 100
 /** An agent with only the volumes of one holder. */
 interface Sighting {
   readonly holder: Holder
-  readonly agent: AgentState
+  readonly agent: SurveyedAgent
 }
 
 export class UnusedVolumes {
@@ -39,18 +41,17 @@ export class UnusedVolumes {
   /** By id of a binding: when it was last changed, once its agent was asked (monotonic). */
   readonly #changedMs = new Map<string, number | undefined>()
   #askedMs = Number.NEGATIVE_INFINITY
-  #agents = 0
 
   constructor(state: DataState) {
     this.#state = state
   }
 
   whenFresh(services: readonly Workload[], then: () => void): void {
-    const { cx } = this.#state
+    const { cx, surveyor } = this.#state
     const concerned = services.filter((each) => usesStorage(each.templateToLaunch()))
     // A volume that was just deleted must not be named.
     const leastMs = concerned.some((each) => this.#dataOf(each).length > 0) ? 0 : FRESH_MS
-    const freshMs = Math.max(leastMs, this.#agents * FRESH_MS_PER_AGENT)
+    const freshMs = Math.max(leastMs, (surveyor.last?.registered.length ?? 0) * FRESH_MS_PER_AGENT)
     const isFresh = cx.monotonic() - this.#askedMs < freshMs && this.#readers.length === 0
     if (concerned.length === 0 || isFresh) return void then()
     if (this.#readers.push(then) > 1) return
@@ -59,12 +60,10 @@ export class UnusedVolumes {
       for (const reader of this.#readers.splice(0)) reader()
     }
     cx.after('unused volumes', WAIT_MS, end)
-    askAgents(cx, (agents) => {
-      if (!agents.ok) return end()
-      this.#agents = agents.value.length
-      this.#sightings = Map.groupBy(agents.value.flatMap(sightingsOn), ({ holder }) =>
-        keyOf(holder),
-      )
+    surveyor.read({ notBeforeMs: this.#askedMs }, (survey) => {
+      if (!survey.ok) return end()
+      const sightings = survey.value.registered.flatMap(sightingsOn)
+      this.#sightings = Map.groupBy(sightings, ({ holder }) => keyOf(holder))
       this.#askAges(end)
     })
   }
@@ -149,7 +148,7 @@ function keyOf(holder: Holder): string {
   return ('service' in holder ? servicePrefix : '') + nameOf(holder)
 }
 
-function sightingsOn(agent: AgentState): Sighting[] {
+function sightingsOn(agent: SurveyedAgent): Sighting[] {
   const volumes = (agent.total_resources ?? []).filter(({ disk }) => disk?.persistence)
   const byHolder = Map.groupBy(volumes, (volume) => JSON.stringify(holderOf(volume)))
   return [...byHolder.values()].flatMap((total_resources) => {
