@@ -4,10 +4,10 @@
  * cannot account for is a rival of the recorded one, and nothing starts until an operator chooses.
  */
 
-import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { PendingTask, VolumeBinding } from '../core/groups.ts'
 import { maybe } from '../core/reasons.ts'
+import type { SurveyedAgent } from '../core/survey.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Plan, Workload } from '../core/workload.ts'
 import type { RestoreClaim } from '../data/admit.ts'
@@ -48,10 +48,11 @@ export class RestoredVolumes implements Doubts {
   /** Undefined until the first survey after the restore. */
   #absent: readonly string[] | undefined
   #hosts: Survey['awaited'] = new Map()
-  /** Only with their volumes. */
-  #agents: readonly AgentState[] = []
-  /** By title of a holder: whether a survey has ended since it first wanted to start. */
-  readonly #isSurveyed = new Map<string, boolean>()
+  /** Only those with volumes. */
+  #agents: readonly SurveyedAgent[] = []
+  /** By title of a holder: when it first wanted to start (monotonic). */
+  readonly #wantedMs = new Map<string, number>()
+  #askedMs = Number.NEGATIVE_INFINITY
   /** By record, and by name of a group. */
   readonly #reasons = new Map<string, ReadonlyMap<string, Reason>>()
 
@@ -65,13 +66,12 @@ export class RestoredVolumes implements Doubts {
     this.#absent = record?.absent
   }
 
-  take({ agents, awaited }: Survey, isFirst: boolean): void {
+  take({ agents, awaited, askedMs }: Survey, isFirst: boolean): void {
     this.#hosts = awaited
-    this.#agents = agents.flatMap((agent) => {
-      const total_resources = agent.total_resources?.filter(({ disk }) => disk?.persistence) ?? []
-      return total_resources.length > 0 ? { ...agent, total_resources } : []
-    })
-    for (const title of this.#isSurveyed.keys()) this.#isSurveyed.set(title, true)
+    this.#agents = agents.filter(({ total_resources }) =>
+      total_resources?.some(({ disk }) => disk?.persistence),
+    )
+    this.#askedMs = askedMs
     const before = this.#absent
     this.#absent = isFirst ? [...awaited.keys()] : (before ?? []).filter((id) => awaited.has(id))
     if (this.#absent.length !== before?.length) this.#save()
@@ -127,7 +127,7 @@ export class RestoredVolumes implements Doubts {
       for (const holder of pending.flatMap(holdersOf)) {
         note(name, maybe('DATA_IN_DOUBT', this.#doubtOf(holder)))
         if (!this.#awaitsSurvey(holder)) continue
-        this.#isSurveyed.set(titleOf(holder), false)
+        this.#wantedMs.getOrInsert(titleOf(holder), this.#state.cx.monotonic())
         this.#surveys.request()
       }
       for (const holder of workload.isLasting ? members.flatMap(holdersOf) : [])
@@ -171,11 +171,10 @@ export class RestoredVolumes implements Doubts {
     )
   }
 
-  /** An agent without tasks may have returned unnoticed. */
+  /** An agent without tasks may have returned unnoticed, even while the last survey was under way. */
   #awaitsSurvey(holder: Holder): boolean {
-    return (
-      !this.#isSettled(bindingOf(this.#state, holder)) && !this.#isSurveyed.get(titleOf(holder))
-    )
+    const wantedMs = this.#wantedMs.get(titleOf(holder)) ?? Number.POSITIVE_INFINITY
+    return !this.#isSettled(bindingOf(this.#state, holder)) && wantedMs >= this.#askedMs
   }
 
   #rivalText(holder: Holder): string | undefined {
