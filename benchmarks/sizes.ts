@@ -3,7 +3,10 @@
  * failover. Three masters, the scheduler and the broker are real. Agents are simulated, and run one instance each
  * on average, of up to 1,000 services.
  *
- * node build/benchmarks/sizes.js [--quick] [--json] [--agents N]
+ * node build/benchmarks/sizes.js [--quick] [--json] [--agents N] [--part start] [--repeats N] [--profile DIR]
+ *
+ * With BASELINE, the `dist/src/cli/main.js` of another release, that release takes turns with this one. The
+ * part `start` ends once all instances run and the scheduler has read the agents again.
  *
  * A real agent is a node with its own connection, heartbeats and search for the leader. So are up to 1,000
  * simulated ones. More would overload this machine, so they share a few nodes. While the idle cluster is
@@ -19,8 +22,10 @@ import Table from 'cli-table3'
 import { decode, encode } from '../protocol/codec.ts'
 import { GetNames } from '../protocol/names.ts'
 import { subjects } from '../protocol/subjects.ts'
-import { GetService, ScaleService } from '../protocol/work/index.ts'
+import { GetQueue, GetService, ScaleService } from '../protocol/work/index.ts'
+import type { ClusterClient } from '../src/cluster/connection.ts'
 import { callScheduler } from '../src/submit/client.ts'
+import { baselineCells, baselineHead, besideBaseline } from './support/baseline.ts'
 import {
   agentsAdded,
   type BenchCluster,
@@ -37,9 +42,14 @@ const { values: flags } = parseArgs({
     quick: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
     agents: { type: 'string' },
+    part: { type: 'string' },
+    repeats: { type: 'string', default: '1' },
+    /** Where the scheduler writes a CPU profile at its end. */
+    profile: { type: 'string' },
   },
 })
 const { quick } = flags
+if (flags.part !== undefined && flags.part !== 'start') throw new Error('--part must be start')
 const sizes = flags.agents ? [Number(flags.agents)] : quick ? [100] : [1000, 10_000, 50_000]
 /** One round of pings. */
 const idleMs = quick ? 1000 : 15_000
@@ -92,135 +102,181 @@ async function namesTableBytes({ nats, cluster }: BenchCluster): Promise<number>
   return bytes
 }
 
-async function measure(agents: number) {
-  const ownNodes = agents <= ownNodesMax
-  const bench = await startBenchCluster()
+/** The most memory that a process has had so far. */
+function peakMiB({ pid }: BenchNode): number {
+  return Number(/^VmHWM:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1]) / 1024
+}
+
+/** The titles of the figures, and their decimals. */
+const rows = {
+  services: ['services', 0],
+  runningSeconds: ['all instances run after, s', 1],
+  schedulerCpuSeconds: ['CPU time of the scheduler until then, s', 1],
+  instanceSeconds: ['one more runs after, s', 1],
+  masterMiB: ['leading master, resident MiB', 0],
+  schedulerMiB: ['scheduler, resident MiB', 0],
+  schedulerPeakMiB: ['scheduler, peak MiB', 0],
+  brokerMiB: ['broker, resident MiB', 0],
+  idleCpuPercent: ['CPU of the idle master, %', 1],
+  brokerIdleCpuPercent: ['CPU of the idle broker, %', 1],
+  beatsPerSecond: ['added heartbeats from the master, 1/s', 0],
+  idleBytesPerSecond: ['to an idle agent, bytes/s', 0],
+  changeBytes: ['to each agent for a new instance, bytes', 0],
+  tableKiB: ['to an agent that starts, KiB of names', 0],
+  electedSeconds: ['kill -9 to a new leader, s', 1],
+  returnedSeconds: ['kill -9 to all agents back, s', 1],
+  workingSeconds: ['kill -9 to a new instance, s', 1],
+  elections: ['elections for it', 0],
+} as const
+
+type Figures = { readonly [Name in keyof typeof rows]?: number }
+
+interface Cluster {
+  readonly bench: BenchCluster
+  readonly masters: Masters
+  readonly scheduler: BenchNode
+  readonly client: ClusterClient
+  readonly agents: number
+  /** The processes of the simulated agents. */
+  readonly nodes: readonly BenchNode[]
+}
+
+async function measure(agents: number, program: string | undefined): Promise<Figures> {
+  const bench = await startBenchCluster({ program })
   const nodes: BenchNode[] = []
+  let client: ClusterClient | undefined
   try {
     const masters = await Masters.start(bench, ['--preemption', 'shares'])
     const processes = Math.ceil(agents / agentsPerProcess)
     const fleet = ['--count', String(agents / processes), '--task-ms', '-1']
-    if (ownNodes) fleet.push('--own-nodes')
+    if (agents <= ownNodesMax) fleet.push('--own-nodes')
     await agentsAdded(bench, agents, async () => {
       while (nodes.length < processes) nodes.push(await bench.start(simulatedAgentsModule, fleet))
     })
-    const scheduler = await bench.start('scheduler', ['--work-dir', bench.directory()])
-    const client = await schedulerClient(bench)
-    const services = Math.min(1000, agents / 10)
-    const count = agents / services
-    const ports = { http: { service: 80 } }
-    const each = { command: 'sleep infinity', count, cpus: 0.1, mem: 32, ports }
-    const documents = Array.from({ length: services }, (_, index) => [
-      `service-${index}`,
-      { ...each, update: { healthy_after: 0 } },
-    ])
-    const runningSeconds = await secondsOf(async () => {
-      await applyWork(client, { service: Object.fromEntries(documents) })
-      // Each question makes the scheduler count all instances.
-      await untilRunning(client, agents, Math.max(pollMs / 2, agents / 40))
+    const scheduler = await bench.start('scheduler', ['--work-dir', bench.directory()], {
+      execArgv: flags.profile ? ['--cpu-prof', `--cpu-prof-dir=${flags.profile}`] : [],
     })
-    const heartbeats = ownNodes
-      ? undefined
-      : startHeartbeats(bench, await masters.leaderPid(), agents)
-    // All hosts link to the master, and the last instances get their names.
-    await sleep(quick ? pollMs : 5 * heartbeatMs)
-
-    const leader = await masters.leader()
-    const servers = [leader, scheduler, bench.broker]
-    const [before, readBefore] = [servers.map((node) => node.usage()), bytesRead(nodes)]
-    const beatsBefore = heartbeats?.received ?? 0
-    const namesBytes = await namesEventBytes(bench, () => sleep(idleMs))
-    const idleBytes = namesBytes + (bytesRead(nodes) - readBefore) / agents
-    const [idleCpu, , brokerIdleCpu] = servers.map(
-      (node, at) => (node.usage().cpuMs - before[at]!.cpuMs) / idleMs,
-    )
-    const beatsPerSecond = heartbeats && (1000 * (heartbeats.received - beatsBefore)) / idleMs
-    heartbeats?.stop()
-    if (heartbeats !== undefined) await sleep(2.5 * heartbeatMs)
-
-    let added = 0
-    const addInstance = async () => {
-      const scale_service = { name: 'service-0', count: count + ++added }
-      await callScheduler(client, ScaleService, { scale_service })
-      const get_service = { name: scale_service.name }
-      const running = async () =>
-        (await callScheduler(client, GetService, { get_service })).get_service.service.running
-      while ((await running()) < scale_service.count) await sleep(pollMs / 10)
-    }
+    client = await schedulerClient(bench)
+    const cluster = { bench, masters, scheduler, client, agents, nodes }
+    const start = await measureStart(cluster)
+    if (flags.part === 'start') return { ...start, ...(await measureMemory(cluster)) }
+    const idle = await measureIdle(cluster)
     let instanceSeconds = 0
     const changeBytes = await namesEventBytes(bench, async () => {
-      instanceSeconds = await secondsOf(addInstance)
+      instanceSeconds = await secondsOf(() => addInstance(cluster.client))
       await sleep(2 * pollMs)
     })
-    const [masterMiB, schedulerMiB, brokerMiB] = servers.map(
-      (node) => node.usage().rssBytes / 2 ** 20,
-    )
-    const tableBytes = await namesTableBytes(bench)
-
-    const elections = masters.elections
-    let [killedMs, electedMs] = [0, 0]
-    await agentsAdded(bench, agents, async () => {
-      ;({ killedMs, electedMs } = await masters.failOver())
-    })
-    const returnedMs = performance.now()
-    await addInstance()
-    const workingMs = performance.now()
-    await client.close()
-    return {
-      agents,
-      ownNodes,
-      services,
-      runningSeconds,
-      instanceSeconds,
-      masterMiB: masterMiB!,
-      schedulerMiB: schedulerMiB!,
-      brokerMiB: brokerMiB!,
-      idleCpu: idleCpu!,
-      brokerIdleCpu: brokerIdleCpu!,
-      beatsPerSecond,
-      idleBytesPerSecond: (idleBytes * 1000) / idleMs,
-      changeBytes,
-      tableBytes,
-      electedSeconds: (electedMs - killedMs) / 1000,
-      returnedSeconds: (returnedMs - killedMs) / 1000,
-      workingSeconds: (workingMs - killedMs) / 1000,
-      elections: masters.elections - elections,
-    }
+    const memory = await measureMemory(cluster)
+    const names = { changeBytes, tableKiB: (await namesTableBytes(bench)) / 1024 }
+    const failover = await measureFailover(cluster)
+    return { ...start, ...idle, instanceSeconds, ...memory, ...names, ...failover }
   } finally {
+    await client?.close()
     // Thousands of agents take seconds to stop in order.
     await Promise.all(nodes.map((node) => node.kill()))
     await bench.stop()
   }
 }
 
-type Figures = Awaited<ReturnType<typeof measure>>
-const figures: Figures[] = []
-for (const agents of sizes) figures.push(await measure(agents))
+async function measureStart({ client, scheduler, agents }: Cluster): Promise<Figures> {
+  const services = Math.min(1000, agents / 10)
+  const ports = { http: { service: 80 } }
+  const each = { command: 'sleep infinity', count: agents / services, cpus: 0.1, mem: 32, ports }
+  const documents = Array.from({ length: services }, (_, index) => [
+    `service-${index}`,
+    { ...each, update: { healthy_after: 0 } },
+  ])
+  const beforeMs = scheduler.usage().cpuMs
+  const runningSeconds = await secondsOf(async () => {
+    await applyWork(client, { service: Object.fromEntries(documents) })
+    // Each question makes the scheduler count all instances.
+    await untilRunning(client, agents, Math.max(pollMs / 2, agents / 40))
+  })
+  const schedulerCpuSeconds = (scheduler.usage().cpuMs - beforeMs) / 1000
+  return { services, runningSeconds, schedulerCpuSeconds }
+}
+
+async function measureMemory({ bench, masters, scheduler, client }: Cluster): Promise<Figures> {
+  // For this answer the scheduler reads all agents, now with their tasks.
+  await callScheduler(client, GetQueue, {})
+  const residentMiB = (node: BenchCluster['broker']) => node.usage().rssBytes / 2 ** 20
+  return {
+    masterMiB: residentMiB(await masters.leader()),
+    schedulerMiB: residentMiB(scheduler),
+    schedulerPeakMiB: peakMiB(scheduler),
+    brokerMiB: residentMiB(bench.broker),
+  }
+}
+
+async function measureIdle({ bench, masters, agents, nodes }: Cluster): Promise<Figures> {
+  const heartbeats =
+    agents <= ownNodesMax ? undefined : startHeartbeats(bench, await masters.leaderPid(), agents)
+  // All hosts link to the master, and the last instances get their names.
+  await sleep(quick ? pollMs : 5 * heartbeatMs)
+  const leader = await masters.leader()
+  const masterMs = leader.usage().cpuMs
+  const brokerMs = bench.broker.usage().cpuMs
+  const readBefore = bytesRead(nodes)
+  const beatsBefore = heartbeats?.received ?? 0
+  const namesBytes = await namesEventBytes(bench, () => sleep(idleMs))
+  const idleBytes = namesBytes + (bytesRead(nodes) - readBefore) / agents
+  const figures = {
+    idleCpuPercent: (100 * (leader.usage().cpuMs - masterMs)) / idleMs,
+    brokerIdleCpuPercent: (100 * (bench.broker.usage().cpuMs - brokerMs)) / idleMs,
+    idleBytesPerSecond: (1000 * idleBytes) / idleMs,
+    ...(heartbeats && { beatsPerSecond: (1000 * (heartbeats.received - beatsBefore)) / idleMs }),
+  }
+  heartbeats?.stop()
+  if (heartbeats !== undefined) await sleep(2.5 * heartbeatMs)
+  return figures
+}
+
+async function measureFailover({ bench, masters, client, agents }: Cluster): Promise<Figures> {
+  const elections = masters.elections
+  let [killedMs, electedMs] = [0, 0]
+  await agentsAdded(bench, agents, async () => {
+    ;({ killedMs, electedMs } = await masters.failOver())
+  })
+  const returnedMs = performance.now()
+  await addInstance(client)
+  return {
+    electedSeconds: (electedMs - killedMs) / 1000,
+    returnedSeconds: (returnedMs - killedMs) / 1000,
+    workingSeconds: (performance.now() - killedMs) / 1000,
+    elections: masters.elections - elections,
+  }
+}
+
+/** Resolves when one more instance of the first service runs. */
+async function addInstance(client: ClusterClient): Promise<void> {
+  const name = 'service-0'
+  const running = async () =>
+    (await callScheduler(client, GetService, { get_service: { name } })).get_service.service.running
+  const count = (await running()) + 1
+  await callScheduler(client, ScaleService, { scale_service: { name, count } })
+  while ((await running()) < count) await sleep(pollMs / 10)
+}
+
+const figures: Array<Figures & { readonly agents: number; readonly baseline?: Figures }> = []
+for (const agents of sizes) {
+  const { own, ...other } = await besideBaseline(Number(flags.repeats), (program) =>
+    measure(agents, program),
+  )
+  figures.push({ agents, ...own, ...other })
+}
 
 if (flags.json) process.stdout.write(`${JSON.stringify({ benchmark: 'sizes', figures })}\n`)
 else {
-  const rows: Readonly<Record<string, (one: Figures) => string | number>> = {
-    'a node for each': ({ ownNodes }) => (ownNodes ? 'yes' : 'no'),
-    services: ({ services }) => services,
-    'all instances run after, s': ({ runningSeconds }) => runningSeconds.toFixed(1),
-    'one more runs after, s': ({ instanceSeconds }) => instanceSeconds.toFixed(1),
-    'leading master, resident MiB': ({ masterMiB }) => masterMiB.toFixed(0),
-    'scheduler, resident MiB': ({ schedulerMiB }) => schedulerMiB.toFixed(0),
-    'broker, resident MiB': ({ brokerMiB }) => brokerMiB.toFixed(0),
-    'CPU of the idle master': ({ idleCpu }) => `${(idleCpu * 100).toFixed(1)} %`,
-    'CPU of the idle broker': ({ brokerIdleCpu }) => `${(brokerIdleCpu * 100).toFixed(1)} %`,
-    'added heartbeats from the master, 1/s': ({ beatsPerSecond }) =>
-      beatsPerSecond?.toFixed(0) ?? '',
-    'to an idle agent, bytes/s': ({ idleBytesPerSecond }) => idleBytesPerSecond.toFixed(0),
-    'to each agent for a new instance, bytes': ({ changeBytes }) => changeBytes,
-    'to an agent that starts, KiB of names': ({ tableBytes }) => (tableBytes / 1024).toFixed(0),
-    'kill -9 to a new leader, s': ({ electedSeconds }) => electedSeconds.toFixed(1),
-    'kill -9 to all agents back, s': ({ returnedSeconds }) => returnedSeconds.toFixed(1),
-    'kill -9 to a new instance, s': ({ workingSeconds }) => workingSeconds.toFixed(1),
-    'elections for it': ({ elections }) => elections,
-  }
-  const head = ['agents', ...figures.map(({ agents }) => String(agents))]
+  const head = ['agents', ...figures.flatMap(({ agents }) => [String(agents), ...baselineHead])]
   const table = new Table({ head, style: { head: [], border: [] } })
-  for (const [what, of] of Object.entries(rows)) table.push([what, ...figures.map(of)])
+  for (const name of Object.keys(rows) as Array<keyof Figures>) {
+    const [title, digits] = rows[name]
+    const cells = figures.flatMap(({ [name]: own, baseline }) =>
+      own === undefined
+        ? ['', ...baselineHead.map(() => '')]
+        : [own.toFixed(digits), ...baselineCells(own, baseline?.[name], digits)],
+    )
+    if (cells.some(Boolean)) table.push([title, ...cells])
+  }
   process.stdout.write(`${table}\n`)
 }
