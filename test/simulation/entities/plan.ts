@@ -43,6 +43,7 @@ const kinds = Object.entries({
   overflow: 2,
   overload: 2,
   unhealthy: 3,
+  jobs: 3,
 }).flatMap(([kind, weight]) => Array<string>(weight).fill(kind))
 
 /**
@@ -54,8 +55,7 @@ const kinds = Object.entries({
  */
 export function drawPlan(seed: string) {
   const draw = stream(seed, 'plan')
-  // Only a prefix chooses `jobs`, so that the seeds without one keep their worlds.
-  const kind = [...kinds, 'jobs'].find((each) => seed.startsWith(`${each}:`)) ?? pick(draw, kinds)
+  const kind = kinds.find((each) => seed.startsWith(`${each}:`)) ?? pick(draw, kinds)
   const replicas = ['n1', 'n2', 'n3']
   const nodes = [...replicas, 'n4', 'n5'].slice(0, 3 + draw.int(3))
   const clients = ['c1', 'c2']
