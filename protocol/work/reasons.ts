@@ -9,7 +9,7 @@ import { named, Uint32 } from '../schema.ts'
 /** Each code, with what it means. The names in braces are its fields. */
 export const reasonCodes = {
   AGENT_SILENT: 'the agents of some tasks do not answer',
-  PREEMPTED: 'it has lost tasks to another role',
+  PREEMPTED: 'it has lost tasks to another role, or to a higher class',
   UPDATE_PAUSED: 'its update is paused',
   AWAITS_SERVICES: 'it waits for the {services} in its after',
   AWAITS_JOB: 'it waits for the {job} in its after',
@@ -36,6 +36,7 @@ export const reasonCodes = {
   NO_ROOM: 'no agent has room for it now',
   NO_ROOM_BESIDE: 'the new instance {index} does not fit beside the old one',
   HOLDS_RESOURCES: 'it is next, and keeps what comes free, or the master keeps it on a {host}',
+  PREEMPTS: 'it will preempt work of a lower class, or waits for that work to end',
   QUEUED_BEHIND: 'other work is before it',
   OFFERS_HELD: 'another framework leaves its offers unanswered',
   AWAITS_HEADROOM: 'a driver lacks room for its executors',
