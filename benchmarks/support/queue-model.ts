@@ -45,6 +45,7 @@ export class QueueModel {
   readonly #survey: ClusterSurvey
   readonly #wants = new Map<Waiter, Want>()
   readonly #workloads = new Map<string, Workload>()
+  readonly #tasks = new Map<string, TaskRecord[]>()
 
   /** The agents are called `a0`, `a1` and so on. */
   constructor(count: number, size: SomeAmounts, { limits = {}, guarantees = {} }: Quotas = {}) {
@@ -76,7 +77,9 @@ export class QueueModel {
     const task_id = `${work.name}-${this.books.serial}`
     const place = { agent_id: agentId, host: agentId, places: {}, ports: {} }
     const record = { task_id, index: 0, version: 1, launched_ms: this.nowMs, ...place }
-    this.books.add(this.#workloadOf(work), { ...record, state: 'running' })
+    const task: TaskRecord = { ...record, state: 'running' }
+    this.#tasks.getOrInsert(work.name, []).push(task)
+    this.books.add(this.#workloadOf(work), task)
     return task_id
   }
 
@@ -159,6 +162,7 @@ export class QueueModel {
       isLasting: kind === 'service',
       rank: priorityOf(work),
       templateOf: () => template,
+      ...(kind === 'gang' && { gangOf: () => this.#tasks.get(name) }),
       deadlineMs: ({ launched_ms }: TaskRecord) => limit && launched_ms + 1000 * limit,
     }
     this.#workloads.set(name, read as Workload)

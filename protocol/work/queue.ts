@@ -26,6 +26,8 @@ const queueEntry = Type.Object({
   submitted: Double,
   /** By when the time limits of running jobs have made room for it. */
   starts_by: Type.Optional(Double),
+  /** When it preempts work of a lower class, unless room comes free before. */
+  preempts_at: Type.Optional(Double),
   reason: Type.String(),
   reasons,
 })

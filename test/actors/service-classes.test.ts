@@ -19,9 +19,13 @@ test('a preferred instance gets the place of as few lower ones as it needs, afte
   await w.world.advance(170_000)
   assert.match((await w.service('first')).reason, /no agent fits now; a1: lacks cpus/)
   assert.is((await w.service('spare')).running, 4)
+  const [entry] = (await w.call({ type: 'GET_QUEUE' })).get_queue.queue
+  assert.is(entry.reasons.at(-1).code, 'PREEMPTS')
+  assert.ok(Math.abs(entry.preempts_at - entry.submitted - 180) <= 1)
   await w.reaches('first', 'running', 60_000)
   assert.is((await w.service('normal')).running, 4)
   assert.is((await w.service('spare')).running, 2)
+  assert.match((await w.service('spare')).reason, '2 instances were preempted for first,')
   await w.world.advance(600_000)
   assert.equal([(await w.service('first')).running, (await w.service('spare')).running], [1, 2])
   await w.stop()
@@ -57,6 +61,19 @@ test('a preempted job starts again, and this does not count as a failure', async
   await w.reaches('web', 'running', 300_000)
   const { get_job } = await w.call({ type: 'GET_JOB', get_job: { name: 'night' } })
   assert.equal([get_job.runs[0].state, get_job.runs[0].failures], ['running', 0])
+  assert.match(get_job.runs[0].reason, 'preempted for web,')
+  await w.stop()
+})
+
+test('an instance preempts the task that has its fixed port, and no other', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const spare = { ...sleeping, cpus: 1, class: 'spare' }
+  const ports = { http: 31_000 }
+  await w.apply({ service: { holder: { ...spare, ports } } })
+  await w.reaches('holder', 'running')
+  await w.apply({ service: { younger: spare, web: { ...sleeping, cpus: 1, ports } } })
+  await w.reaches('web', 'running', 200_000)
+  assert.equal([(await w.service('holder')).running, (await w.service('younger')).running], [0, 1])
   await w.stop()
 })
 

@@ -49,8 +49,8 @@ export interface TaskRecord {
   leaving?: boolean
   /** The role for which the master last wanted it back. */
   preempted_for?: string
-  /** It ends for work of a higher class. */
-  outranked?: boolean
+  /** The service or job of a higher class that it ends for. */
+  outranked_by?: string
   /** Its run has had other values since its launch. */
   launched_with?: { readonly mem: number; readonly task_time_limit?: number }
   /** The brokers accept it until the task ends. */
@@ -63,6 +63,11 @@ export interface TaskRecord {
   has_digests?: boolean
   /** It is about to end. */
   ending?: boolean
+}
+
+/** Whether its end is decided. A victim gets `ending` only with the next plan of its workload. */
+export function isEnding({ ending, outranked_by }: TaskRecord): boolean {
+  return ending === true || outranked_by !== undefined
 }
 
 const reportedStates: Partial<Record<TaskStatus['state'], TaskRecord['state']>> = {
@@ -132,6 +137,10 @@ export function withPreemption(
 /** An agent that reclaims revocable resources gives the same reason, with another state. */
 export function isPreempted({ state, reason }: TaskStatus): boolean {
   return state === 'TASK_KILLED' && reason === 'REASON_CONTAINER_PREEMPTED'
+}
+
+export function outrankedText(name: string): string {
+  return `preempted for ${name}, which is of a higher class`
 }
 
 /** As in `preempted for the role shop`. */

@@ -57,6 +57,10 @@ export interface Workload extends HasData, HasNames {
   giveBack(task: TaskRecord, nowMs: number, deadlineMs: number): void
   /** The master no longer wants the task back. */
   keep?(task: TaskRecord, nowMs: number): void
+  /** The task has got `outranked_by`, so the next plan must kill it. */
+  giveWay(task: TaskRecord, nowMs: number): void
+  /** All tasks that would end with this one, if it is in a gang. */
+  gangOf?(task: TaskRecord): readonly TaskRecord[] | undefined
   members(): Iterable<TaskRecord>
   templateOf(task: TaskRecord): Template
   /** The names of the secrets that it may still need, without their role. */

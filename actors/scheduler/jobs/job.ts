@@ -61,6 +61,8 @@ export interface Run {
   /** Number of failed tasks, including repeated ones. */
   failures: number
   preemptions?: Preemptions
+  /** The service or job of a higher class that it last lost a task to. */
+  outranked_by?: string
   /** How often a gang was preempted within its role, or lost revocable resources. */
   displaced?: number
   /** A gang or a single task was preempted, and has not started again. */

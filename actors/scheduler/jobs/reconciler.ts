@@ -196,7 +196,8 @@ export function decide(job: Job, { nowMs, schedule }: JobEvaluationContext): Job
     const { members, elements, failures, resume_ms = 0 } = run
     const { together, count, parallelism = count } = run.document
     const endsAll = !isActive(run) || run.clearing
-    kills.push(...members.filter(({ ending, stopped }) => ending !== true && (endsAll || stopped)))
+    const ends = (task: TaskRecord) => endsAll || task.stopped || task.outranked_by !== undefined
+    kills.push(...members.filter((task) => task.ending !== true && ends(task)))
     if (!isActive(run)) continue
     times.push(limitMs(run))
     if (isQueued(run) || run.clearing) continue

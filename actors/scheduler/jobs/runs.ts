@@ -4,7 +4,12 @@ import type { FailureCause } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { backoff } from '../../../src/base/time.ts'
 import { type JobDocument, START_WITHIN_DEFAULT } from '../../../src/workloads/spec.ts'
-import { preemptionText, type TaskRecord, withPreemption } from '../core/task-records.ts'
+import {
+  outrankedText,
+  preemptionText,
+  type TaskRecord,
+  withPreemption,
+} from '../core/task-records.ts'
 import { type Element, Elements } from './elements.ts'
 import { isActive, type Job, type Round, type Run } from './job.ts'
 import type { StoredUsage } from './task-usage.ts'
@@ -200,7 +205,9 @@ export function taskEnded(run: Run, task: TaskRecord, end: TaskEnd, nowMs: numbe
   else if (outcome === 'preempted') {
     preemptRun(run, task, nowMs)
     elements.set({ ...element, state: 'waiting', reason: preemptionText(task.preempted_for) })
-  } else if (outcome === 'moved' || isInnocent || !isActive(run))
+  } else if (task.outranked_by !== undefined)
+    elements.set({ ...element, state: 'waiting', reason: outrankedText(task.outranked_by) })
+  else if (outcome === 'moved' || isInnocent || !isActive(run))
     elements.set({ ...element, state: 'waiting' })
   else elementFailed(run, { ...element, state: 'failed', failures: failures + 1 }, end, nowMs)
   if (!isActive(run)) return
@@ -222,12 +229,12 @@ function countPreemption(run: Run, task: TaskRecord, { outcome, isReclaimed }: T
   const { document, elements, members, clearing } = run
   const isCut = outcome !== 'finished' && outcome !== 'never ran'
   if (!document.together) {
-    const isPreempted = outcome === 'preempted' || isReclaimed || (task.outranked && isCut)
+    const isPreempted = outcome === 'preempted' || isReclaimed || (task.outranked_by && isCut)
     return (elements.get(task.index)?.preemptions ?? 0) + (isPreempted ? 1 : 0)
   }
   // Another task may fail before the victim has ended. `preemptRun` counts for other roles.
   const isFirst = isCut && !clearing && isActive(run) && outcome !== 'preempted'
-  if (isFirst && (isReclaimed || members.some(({ outranked }) => outranked)))
+  if (isFirst && (isReclaimed || members.some(({ outranked_by }) => outranked_by)))
     run.displaced = (run.displaced ?? 0) + 1
   return 0
 }

@@ -12,7 +12,7 @@ import { defined } from '../../../src/base/defined.ts'
 import { type EndedTask, summarize, type UsageSummary } from '../../../src/usage/task-usage.ts'
 import { sentAddresses } from '../../../src/workloads/uses.ts'
 import { because, explained, maybe } from '../core/reasons.ts'
-import { preemptionText, type TaskRecord } from '../core/task-records.ts'
+import { outrankedText, preemptionText, type TaskRecord } from '../core/task-records.ts'
 import type { HeldWork } from '../core/workload.ts'
 import { explainPlacementFailure, explainWait } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/held-offers.ts'
@@ -47,8 +47,12 @@ export function progressOf(run: Run): RunState['progress'] {
   }
 }
 
-export function preemptionsOf({ preemptions }: Run): string | undefined {
-  return preemptions && preemptionText(preemptions.role, preemptions.count)
+export function preemptionsOf({ preemptions, outranked_by }: Run): string | undefined {
+  const texts = [
+    preemptions && preemptionText(preemptions.role, preemptions.count),
+    outranked_by && outrankedText(outranked_by),
+  ]
+  return texts.filter(Boolean).join('; ') || undefined
 }
 
 /** Describes the runs of one answer. Those that come first get their tasks listed. */
@@ -182,7 +186,8 @@ export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
     const counts = { failures, ...(preemptions !== undefined && { preemptions }) }
     if (task !== undefined) {
       const { task_id, agent_id, host } = task
-      const reason = unreachableReasons([task])[0]?.message
+      const outranked = task.outranked_by && outrankedText(task.outranked_by)
+      const reason = unreachableReasons([task])[0]?.message ?? outranked
       yield {
         index,
         task_id,
@@ -228,7 +233,7 @@ function pauseReasons(run: Run, nowMs: number): Reason[] {
   const { members, document, elements, clearing, resume_ms = 0 } = run
   const { parallelism = Number.POSITIVE_INFINITY } = document
   const turn = (message: string) => [because('AWAITS_TURN', message)]
-  if (clearing && run.requeued)
+  if (clearing && (run.requeued || members.some(({ outranked_by }) => outranked_by)))
     return [because('PREEMPTED', `${preemptionsOf(run)}`), ...turn('waits for its tasks to end')]
   if (clearing) return turn('waits for its other tasks to end')
   if (members.length >= parallelism) return turn(`may run ${parallelism} of its tasks at a time`)

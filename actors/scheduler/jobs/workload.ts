@@ -249,6 +249,16 @@ export class JobWorkload implements Workload {
     if (run?.document.together) preemptRun(run, task, nowMs)
   }
 
+  giveWay(task: TaskRecord): void {
+    const run = this.#runOf(task)
+    if (run !== undefined && task.outranked_by !== undefined) run.outranked_by = task.outranked_by
+  }
+
+  gangOf(task: TaskRecord): readonly TaskRecord[] | undefined {
+    const run = this.#runOf(task)
+    return run?.document.together ? run.members : undefined
+  }
+
   /** Marks the jobs that run after this one for evaluation. */
   wakeChildren(): void {
     for (const record of this.#state.followers.of(this.document.name))

@@ -9,13 +9,10 @@
  * *survey*, the master's answer about agents and quotas, of at most 60 s ago, because an older one
  * may show room that is gone. Without one, waiters only take offers.
  *
- * - A *class* says how much work matters: spare (rank 0), normal (1) or preferred (2).
- * - A *team* is a group of users with roles of its own.
  * - `books` has the sums of the scheduler's tasks, and `servedMs` when each role last started one.
  * - `restarts` is the room of crashed instances that are about to start again.
  */
 import type { Offer } from '../../../protocol/v1/index.ts'
-import { teamOf } from '../../../src/security/acl/team-shares.ts'
 import { type Amounts, amountsIn } from '../../../src/workloads/fit/amounts.ts'
 import { maintenanceMs, VACATE_MS } from '../core/state.ts'
 import { bindingIdOf } from '../data/volumes/bindings.ts'
@@ -78,28 +75,12 @@ function offeredIn(offers: readonly Offer[]): DecisionInput['offered'] {
  * or against a preemption that has already killed tasks. That is so if:
  * - the scheduler is not subscribed to the waiter's role, or the waiter fits nowhere;
  * - the agent's maintenance begins within an hour: at 12:00, by 13:00;
- * - a higher class of the waiter's team has preempted tasks there;
  * - the master preempts tasks there for another role.
  */
 function isClosed(state: PlacementState, waiter: Waiter, agentId: string, nowMs: number): boolean {
   const { roles, feasibility, agents, maintenance, promisedAgents } = state
   if (!roles.has(waiter.role) || feasibility.reasons.has(waiter.group.name)) return true
   const beginMs = maintenance.get(agentId) ?? maintenanceMs(agents.get(agentId)?.offer ?? {})
-  if (beginMs - nowMs <= VACATE_MS || isTakenFrom(state, waiter, agentId)) return true
+  if (beginMs - nowMs <= VACATE_MS) return true
   return (promisedAgents.get(agentId)?.role ?? waiter.role) !== waiter.role
-}
-
-/**
- * Whether a higher class of the waiter's team has preempted tasks on the agent, and still waits to
- * launch. If a normal task (rank 1) has killed a spare task (rank 0), no spare task of that team
- * may take the room again.
- */
-export function isTakenFrom(
-  { preemptedAgents, rules, waits }: PlacementState,
-  { workload, role }: Waiter,
-  agentId: string,
-): boolean {
-  const taker = preemptedAgents.get(agentId)
-  if (taker === undefined || !waits.has(taker.group)) return false
-  return taker.rank > workload.rank && taker.team === teamOf(rules.known, role)
 }

@@ -1,6 +1,6 @@
 /**
- * Asks the queue for a decision, and carries that decision out: launches the placed tasks, declines
- * the other offers, and asks the master for the claimed room.
+ * Asks the queue for a decision, and carries that decision out: launches the placed tasks, ends the
+ * victims, declines the other offers, and asks the master for the claimed room.
  *
  * - A *waiter* is a service (`isLasting`) or a run of a job that wants tasks. A *gang* (`together`)
  *   starts all its tasks at once.
@@ -26,6 +26,7 @@ import {
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import { nextTemplateOf } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
+import { saveWorkload } from '../core/state.ts'
 import { Assignment } from './assign.ts'
 import { decisionInputOf } from './decision-input.ts'
 import { RemainingOffer } from './fit.ts'
@@ -44,6 +45,7 @@ import {
   NO_DECISION,
   type QueueEntry,
 } from './queue/model.ts'
+import { preemptorsAmong } from './queue/preemptions.ts'
 import { levelsOf } from './queue/shares.ts'
 import { getsStorage, isLimited, lacksPlaces, patienceOf, refreshPlaces } from './spread.ts'
 import type { PlacementState } from './state.ts'
@@ -82,10 +84,10 @@ export function launchAll(
   waiters: readonly Waiter[],
   nowMs: number,
 ): number {
-  const { cx, driver, offers, preemptedAgents, promisedAgents } = state
+  const { cx, driver, offers, promisedAgents } = state
   if (awaitsSurvey(state, waiters)) return Number.POSITIVE_INFINITY
-  for (const agents of [preemptedAgents, promisedAgents])
-    for (const [agent, { untilMs }] of agents) if (untilMs <= cx.monotonic()) agents.delete(agent)
+  for (const [agent, { untilMs }] of promisedAgents)
+    if (untilMs <= cx.monotonic()) promisedAgents.delete(agent)
   reviveAfterEnds(state, waiters)
   if (offers.size === 0) {
     if (waiters.length === 0) state.decision = NO_DECISION
@@ -105,6 +107,7 @@ export function launchAll(
   state.decidedMs = cx.monotonic()
   noteLaunches(state, waiters, assignment.launches)
   storeReservations(input, decision)
+  endVictims(state, waiters, decision)
 
   const take = (offer: Offer) => {
     const own = parts.get(offer) ?? []
@@ -152,26 +155,37 @@ export function launchAll(
   )
   const isNew = ({ sinceMs }: Claim) => cx.monotonic() - sinceMs < OVERDUE_MS
   if (decision.claims.some(isNew)) return OVERDUE_MS
-  return decision.claims.length > 0 ? ASK_MS : Number.POSITIVE_INFINITY
+  const searchMs = Math.max(IDLE_DECISION_MS, decision.searchMs - cx.monotonic())
+  return decision.claims.length > 0 ? Math.min(ASK_MS, searchMs) : searchMs
 }
 
-/**
- * Notes two effects of the launches. An agent where a group has preempted tasks is open to others
- * again once that group has launched there. And the served roles and jobs get a time stamp, so that
- * among equal shares another goes first next time.
- */
+/** The plans of their workloads kill the victims, once their records say for whom they end. */
+function endVictims(
+  state: PlacementState,
+  waiters: readonly Waiter[],
+  { victims }: Decision,
+): void {
+  for (const { workload, task, preemptor } of victims) {
+    const { name } = preemptor.workload.document
+    state.cx.log('info', `${task.task_id} ends for ${name}, which is of a higher class`)
+    task.outranked_by = name
+    workload.giveWay(task, state.cx.now())
+  }
+  for (const workload of new Set(victims.map((each) => each.workload)))
+    saveWorkload(state, workload)
+  // Only a decision with a survey can preempt.
+  const unserved = waiters.filter(({ wait }) => wait.servedMs !== state.decidedMs)
+  if (preemptorsAmong(unserved, state.books).length > 0) state.surveyor.keepFresh()
+}
+
+/** Gives the served roles and jobs a time stamp, so that among equal shares another goes first next time. */
 function noteLaunches(
   state: PlacementState,
   waiters: readonly Waiter[],
   launches: readonly Launch[],
 ) {
-  for (const { group, placed } of state.preemptedAgents.size > 0 ? launches : []) {
-    const agentId = placed.offer.agent_id.value
-    if (state.preemptedAgents.get(agentId)?.group === group.name)
-      state.preemptedAgents.delete(agentId)
-  }
   const served = new Set(launches.map(({ group }) => group))
-  const nowMs = state.cx.monotonic()
+  const nowMs = state.decidedMs
   for (const { group, role, wait } of served.size > 0 ? waiters : []) {
     if (!served.has(group)) continue
     wait.servedMs = nowMs

@@ -22,7 +22,6 @@ import { offersGpus } from './fit.ts'
 import { HeldOffers } from './held-offers.ts'
 import { KeptRooms } from './kept-rooms.ts'
 import { launchAll } from './offers.ts'
-import { preempt } from './preempt.ts'
 import { NO_DECISION } from './queue/model.ts'
 import { expireRestarts } from './restarts.ts'
 import { nextSpreadingMs } from './spread.ts'
@@ -63,9 +62,7 @@ export function createPlacement(
     excluded: new Map(),
     placementFailures: new Map(),
     feasibility: { reasons: new Map(), nextCheckMs: 0 },
-    waiting: new Map(),
     servedMs: new Map(),
-    preemptedAgents: new Map(),
   }
 }
 
@@ -75,9 +72,8 @@ export function createPlacement(
  * 1. Find the waiters, without the drivers whose executors would have no room.
  * 2. Revive the roles that need offers, and suppress the others.
  * 3. Ask the master which tasks fit nowhere.
- * 4. Let the queue decide, launch, and decline the other offers.
+ * 4. Let the queue decide, launch, preempt, and decline the other offers.
  * 5. Tell the master what still waits.
- * 6. Preempt lower classes for work that has waited too long.
  * @param isNew a task is wanted that was not wanted before, so declined offers may be useful now
  */
 export function place(state: PlacementState, isNew: boolean, nowMs: number): number {
@@ -91,13 +87,7 @@ export function place(state: PlacementState, isNew: boolean, nowMs: number): num
   const launchMs = collectMs > 0 ? collectMs : launchAll(state, waiters, nowMs)
   stateDemand(state, waiters)
   const spreadMs = nextSpreadingMs(waiters, state.cx.monotonic())
-  return Math.min(
-    launchMs,
-    restartMs,
-    spreadMs,
-    nextDemandMs(state, waiters),
-    preemptForAll(state, groups),
-  )
+  return Math.min(launchMs, restartMs, spreadMs, nextDemandMs(state, waiters))
 }
 
 export function addOffer(state: PlacementState, offer: Offer): void {
@@ -147,21 +137,6 @@ export function forgetPlan(state: PlacementState, record: string): void {
     state.waits.delete(name)
   }
   deletePlan(state, record)
-}
-
-/**
- * Lets each waiting group above the lowest class (rank 0) preempt, if its time has come. Returns
- * the time until the next group may preempt, ms.
- */
-function preemptForAll(state: PlacementState, pending: readonly TaskGroup[]): number {
-  const names = new Set(pending.map(({ name }) => name))
-  for (const name of state.waiting.keys()) if (!names.has(name)) state.waiting.delete(name)
-  let waitMs = Number.POSITIVE_INFINITY
-  for (const group of pending) {
-    const rank = state.workloads.get(group.record)?.rank ?? 0
-    if (rank > 0) waitMs = Math.min(waitMs, preempt(state, group, rank))
-  }
-  return waitMs
 }
 
 /**

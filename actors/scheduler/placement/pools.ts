@@ -7,7 +7,6 @@
  * - The offer is for a role that the task may use.
  * - The agent's maintenance is more than an hour away. A global service, which runs one task on
  *   each agent, is exempt.
- * - No higher class of the waiter's team has just preempted tasks on the agent.
  *
  * Example: at 12:00, an agent with maintenance at 12:45 is only in the pools of global services.
  */
@@ -19,7 +18,6 @@ import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { PendingTask, TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { maintenanceMs, VACATE_MS } from '../core/state.ts'
-import { isTakenFrom } from './decision-input.ts'
 import type { Placement, PlacementRequest, RemainingOffer } from './fit.ts'
 import { OfferPool, placeOn } from './search.ts'
 import type { PlacementState } from './state.ts'
@@ -46,17 +44,14 @@ export class Pools {
   }
 
   usableFor(waiter: Waiter, pendingTask = waiter.group.pending[0]): OfferPool {
-    const state = this.#state
-    const { rank } = waiter.workload
     const roles = this.#rolesFor(waiter.group, pendingTask)
     const isGlobal = pendingTask?.agentId !== undefined
-    const key = [rank, isGlobal, waiter.isLasting, ...roles].join(' ')
+    const key = [isGlobal, waiter.isLasting, ...roles].join(' ')
     const known = this.#pools.get(key)
     if (known !== undefined) return known
     const pool = new OfferPool(
       waiter.isLasting ? this.#offersFor(pendingTask) : this.#fullestFirst(),
-      ({ offer }) =>
-        roles.includes(this.#roleOf(offer)) && !isTakenFrom(state, waiter, offer.agent_id.value),
+      ({ offer }) => roles.includes(this.#roleOf(offer)),
     )
     this.#pools.set(key, pool)
     return pool

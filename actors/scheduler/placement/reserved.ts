@@ -22,6 +22,7 @@ import { capacityOf } from './queue/capacity.ts'
 import { reservationOf } from './queue/findings.ts'
 import type { Reservation } from './queue/model.ts'
 import type { PlacementState } from './state.ts'
+import type { Wait } from './waiter.ts'
 
 /**
  * The reason for a group that has a reservation, or undefined. A reservation without agents waits
@@ -47,6 +48,22 @@ export function explainReservation(state: PlacementState, group: TaskGroup): Rea
     return hostname === undefined ? [] : { agentId: id, hostname, missing: missing.get(id) ?? {} }
   })
   return explainRooms(rooms, master.isPreempting === true)
+}
+
+/**
+ * The reason for a group that will preempt a lower class, with the time in seconds since the Unix
+ * epoch, or for one that waits for its victims. Undefined for any other group.
+ */
+export function explainPreemption(
+  { decision, cx }: PlacementState,
+  wait: Wait,
+): { readonly reason: Reason; readonly at?: number } | undefined {
+  const { holds = [], isPossible = false, dueMs = 0 } = decision.preemptions.get(wait) ?? {}
+  if (holds.length > 0)
+    return { reason: because('PREEMPTS', 'has preempted a lower class, and waits for its room') }
+  if (!isPossible) return undefined
+  const at = Math.round((cx.now() + dueMs - cx.monotonic()) / 1000)
+  return { reason: because('PREEMPTS', 'will preempt a lower class unless room comes free'), at }
 }
 
 /**

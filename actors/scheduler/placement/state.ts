@@ -79,31 +79,10 @@ export interface PlacementState extends Core {
   readonly placementFailures: Map<string, ReadonlyMap<string, Misfit>>
   readonly feasibility: Feasibility
   /**
-   * By group: the time (monotonic) from which its three minutes until a preemption count.
-   * preempt.ts moves this time after each attempt.
-   */
-  readonly waiting: Map<string, number>
-  /**
    * By level of a role: when a task was last launched there (monotonic). This decides between roles
    * with equal shares.
    */
   readonly servedMs: Map<string, number>
-  /**
-   * By agent id: the group that has preempted tasks of a lower class there. Lower classes of that
-   * group's team stay off the agent.
-   */
-  readonly preemptedAgents: Map<string, Preemptor>
-}
-
-interface Preemptor {
-  /** The name of the group that has preempted. */
-  readonly group: string
-  readonly rank: number
-  readonly team: string | undefined
-  /**
-   * When the agent is open to lower classes again, even if the group has not launched (monotonic).
-   */
-  readonly untilMs: number
 }
 
 interface Feasibility {

@@ -1,9 +1,10 @@
 /**
- * Instances that the master takes back for another role. Such an instance ends like any other, but
- * outside the budget, and is on record until it has been replaced. Pure.
+ * Instances that are preempted for another role or a higher class. Such an instance ends like any
+ * other, but outside the budget, and is on record until it has been replaced. Pure.
  */
 
-import { preemptionText, type TaskRecord } from '../core/task-records.ts'
+import { defined } from '../../../src/base/defined.ts'
+import { outrankedText, preemptionText, type TaskRecord } from '../core/task-records.ts'
 import { completedInstances } from './completions.ts'
 import { awaitedIndexes, isGlobal } from './global.ts'
 import { indexesOf } from './scaling/indexes.ts'
@@ -12,14 +13,14 @@ import { isAvailable, type PreemptedInstance, type Service } from './service.ts'
 /** Records that an instance is to end at `endMs`. A second notice can only bring that forward. */
 export function preemptInstance(
   service: Service,
-  { task_id, index }: TaskRecord,
+  { task_id, index, outranked_by }: TaskRecord,
   nowMs: number,
   endMs = nowMs,
 ): void {
   const known = preemptionOf(service, task_id)
   if (known !== undefined) known.end_ms = Math.min(known.end_ms, endMs)
   else {
-    const instance = { task_id, index, noticed_ms: nowMs, end_ms: endMs }
+    const instance = defined({ task_id, index, outranked_by, noticed_ms: nowMs, end_ms: endMs })
     service.preempted = [...(service.preempted ?? []), instance]
   }
 }
@@ -79,6 +80,7 @@ export function explainPreempted({
   if (first === undefined) return undefined
   const count = new Set(preempted.map(({ index }) => index)).size
   const who = count === 1 ? `instance ${first.index} was` : `${count} instances were`
+  if (first.outranked_by !== undefined) return `${who} ${outrankedText(first.outranked_by)}`
   const live = members.find(({ task_id }) => task_id === first.task_id)
   return `${who} ${preemptionText(live?.preempted_for ?? preemptions?.role)}`
 }

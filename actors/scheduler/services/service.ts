@@ -124,7 +124,7 @@ export interface Service extends WorkloadRecord {
   members: TaskRecord[]
   /** Ids of those that are to end. They may have their SIGTERM, so a new leader keeps the decision. */
   ending?: readonly string[]
-  /** Instances that end or have ended for another role, until they are replaced (preemption.ts). */
+  /** Instances that end or have ended for another role or a higher class, until they are replaced (preemption.ts). */
   preempted?: readonly PreemptedInstance[]
   preemptions?: Preemptions
 
@@ -140,6 +140,8 @@ export interface Service extends WorkloadRecord {
 export interface PreemptedInstance {
   readonly task_id: string
   readonly index: number
+  /** The service or job of a higher class that it ends for. Absent: it ends for another role. */
+  readonly outranked_by?: string
   readonly noticed_ms: number
   /** When it begins to drain. Until then, its engine may retire it. */
   end_ms: number

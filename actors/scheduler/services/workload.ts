@@ -217,6 +217,7 @@ export class ServiceWorkload implements Workload {
       recordCompletion(this.document, task, nowMs)
       return
     }
+    if (task.outranked_by !== undefined) return
     if (isPreempted(status)) preemptInstance(this.document, task, nowMs)
     if (preemptionOf(this.document, task.task_id) !== undefined) {
       this.document.preemptions = withPreemption(preemptions, task.preempted_for, nowMs)
@@ -253,6 +254,10 @@ export class ServiceWorkload implements Workload {
     const latestMs = deadlineMs - this.drainMs(task) - NOTICE_SECONDS * 1000
     preemptInstance(this.document, task, nowMs, retires ? latestMs : nowMs)
     if (retires) this.#context.retirePreempted(this)
+  }
+
+  giveWay(task: TaskRecord, nowMs: number): void {
+    preemptInstance(this.document, task, nowMs)
   }
 
   keep(task: TaskRecord, nowMs: number): void {

@@ -39,8 +39,14 @@ const listing: Listing<QueueEntry> = {
     { title: 'AGE', value: ({ submitted }) => age(submitted * 1000), right: true },
     {
       title: 'REASON',
-      value: ({ reason, starts_by }) =>
-        starts_by === undefined ? reason : `${reason}; starts by ${timestamp(starts_by * 1000)}`,
+      value: ({ reason, starts_by, preempts_at }) =>
+        [
+          reason,
+          preempts_at && `preempts at ${timestamp(preempts_at * 1000)}`,
+          starts_by && `starts by ${timestamp(starts_by * 1000)}`,
+        ]
+          .filter(Boolean)
+          .join('; '),
     },
   ],
 }

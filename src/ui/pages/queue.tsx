@@ -35,9 +35,14 @@ const columns: readonly Column<QueueRow>[] = [
   {
     title: 'Reason',
     look: 'remark cell below muted',
-    cell: ({ reason, startsBy }) => (
+    cell: ({ reason, preemptsAt, startsBy }) => (
       <div style={{ whiteSpace: 'normal' }}>
         {reason}
+        {preemptsAt !== undefined && (
+          <>
+            , <Until at={preemptsAt} />
+          </>
+        )}
         {startsBy !== undefined && (
           <>
             , at the latest <Until at={startsBy} />

@@ -16,6 +16,8 @@ export interface QueueRow {
   readonly together?: boolean
   readonly submitted: number
   readonly startsBy?: number
+  /** When it preempts work of a lower class. */
+  readonly preemptsAt?: number
   readonly reason: string
 }
 

@@ -26,11 +26,12 @@ export async function queueView(page: Page): Promise<QueueView> {
   }
 }
 
-function queueRow({ share, submitted, starts_by, ...rest }: QueueEntry): QueueRow {
+function queueRow({ share, submitted, starts_by, preempts_at, ...rest }: QueueEntry): QueueRow {
   return {
     ...rest,
     share: Math.round(share * 100),
     submitted: submitted * 1000,
     ...(starts_by !== undefined && { startsBy: starts_by * 1000 }),
+    ...(preempts_at !== undefined && { preemptsAt: preempts_at * 1000 }),
   }
 }

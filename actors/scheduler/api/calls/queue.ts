@@ -9,6 +9,7 @@ import { explainWait } from '../../placement/failures.ts'
 import { promisedStartMs } from '../../placement/queue/findings.ts'
 import { inOrder } from '../../placement/queue/order.ts'
 import { Shares } from '../../placement/queue/shares.ts'
+import { explainPreemption } from '../../placement/reserved.ts'
 import { findStarved } from '../../placement/starved.ts'
 import type { PlacementState } from '../../placement/state.ts'
 import { waitersOf } from '../../placement/waiters.ts'
@@ -55,6 +56,7 @@ function queueOf(
       const { group, workload, wait } = waiter
       if (!isSeen(workload)) return []
       const startMs = promisedStartMs(state.decision, wait)
+      const preemption = explainPreemption(state, wait)
       const known = explainWait(state, group, frameworksSeenBy(caller))
       const reasons =
         known.length > 0 ? known : [because('AWAITS_OFFER', 'waits for free resources')]
@@ -65,7 +67,8 @@ function queueOf(
         running: group.members.filter((task) => task.state !== 'unreachable').length,
         ...(group.together && { together: true }),
         ...(startMs !== undefined && { starts_by: startMs / 1000 }),
-        ...why([maybe('PREEMPTED', group.preempted), ...reasons]),
+        ...defined({ preempts_at: preemption?.at }),
+        ...why([maybe('PREEMPTED', group.preempted), ...reasons, preemption?.reason]),
       }
       return [entry]
     },

@@ -6,7 +6,8 @@
  * The decision goes through the waiting work in order, and changes an account in three ways:
  * - a task starts, and `take` subtracts its size;
  * - a task *claims* free room until its offer arrives, and `take` subtracts its size too;
- * - work without room makes a *reservation*, which adds a `ReservedRoom` and subtracts nothing.
+ * - work without room makes a *reservation*, which adds a `ReservedRoom` and subtracts nothing. Or it
+ *   preempts, and *holds* what the ending tasks free (preemptions.ts).
  *
  * *Exclusive* room is room that only one role and its subroles can use, such as resources that
  * Mesos has reserved for the role. A `Want` is the next task of some waiting work, or its whole
@@ -17,8 +18,12 @@ import {
   type Amounts,
   addAmounts,
   atLeastNothing,
+  excessOf,
+  noAmounts,
 } from '../../../../src/workloads/fit/amounts.ts'
 import type { BookedTask } from '../../core/books.ts'
+import { isEnding } from '../../core/task-records.ts'
+import type { Waiter } from '../waiter.ts'
 import type { Exclusive, Host } from './capacity.ts'
 import type { Reservation, Want } from './model.ts'
 
@@ -80,7 +85,10 @@ export class Account {
    * A waiting task, or an instance that is about to restart, has claimed a part of this account.
    */
   isClaimed = false
+  /** What each waiter holds of the room that is free or coming free. */
+  readonly held = new Map<Waiter, Amounts>()
   #exclusive: readonly Exclusive[]
+  #ending: Amounts | undefined
 
   constructor(
     free: Amounts,
@@ -94,9 +102,24 @@ export class Account {
     this.host = host
   }
 
-  /** Whether work earlier in the queue has claimed or reserved a part of this account. */
+  /** Whether work earlier in the queue has claimed, reserved or holds a part of this account. */
   get isClaimedOrReserved(): boolean {
-    return this.isClaimed || this.reservedRooms.length > 0
+    return this.isClaimed || this.reservedRooms.length > 0 || this.held.size > 0
+  }
+
+  /** The sum of the tasks that are ending. A decision adds its victims. */
+  get ending(): Amounts {
+    if (this.#ending !== undefined) return this.#ending
+    this.#ending = noAmounts()
+    for (const { task, size } of this.tasks)
+      if (isEnding(task) && task.state !== 'unreachable') addAmounts(this.#ending, size)
+    return this.#ending
+  }
+
+  /** Holds the room of one task, or with -1 gives it up. */
+  hold({ waiter, size }: Want, tasks: 1 | -1): void {
+    const sum = addAmounts(this.held.getOrInsertComputed(waiter, noAmounts), size, tasks)
+    if (excessOf(sum, noAmounts()) === undefined) this.held.delete(waiter)
   }
 
   /**

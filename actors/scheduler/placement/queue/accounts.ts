@@ -25,10 +25,11 @@ import {
 import { missingInOffer } from '../../../../src/workloads/fit/features.ts'
 import { wantedPorts } from '../../../../src/workloads/network.ts'
 import { topRoleOf } from '../../core/roles.ts'
+import { isEnding, type TaskRecord } from '../../core/task-records.ts'
 import { Account, placesIn, type ReservedRoom } from './account.ts'
 import type { Capacity, Exclusive, Host } from './capacity.ts'
 import type { DecisionInput, Want } from './model.ts'
-import { endsInTime, mayPass, type PassingFacts } from './passing.ts'
+import { endsInTime, mayPass, mayUseHeld, type PassingFacts } from './passing.ts'
 import type { Shares } from './shares.ts'
 
 export class Accounts implements PassingFacts {
@@ -50,7 +51,7 @@ export class Accounts implements PassingFacts {
     this.#cluster = capacity.guarantees.size > 0 ? this.#openCluster() : undefined
     // An instance that has just crashed claims its former room before any waiter has a turn.
     for (const { agentId, role, size } of input.restarts) {
-      for (const account of this.#accountsOf(role, agentId)) {
+      for (const account of this.of(role, agentId)) {
         addAmounts(account.free, size, -1)
         account.isClaimed = true
       }
@@ -79,8 +80,31 @@ export class Accounts implements PassingFacts {
     return [this.limit(role), this.#cluster].filter((each) => each !== undefined)
   }
 
+  /** The accounts that a task of the role counts in on this agent. */
+  of(role: string, agentId: string): Account[] {
+    const host = this.capacity.byId.get(agentId)
+    return [...(host ? [this.agent(host)] : []), ...this.quotas(role)]
+  }
+
   /**
-   * What the task may take of an account. Each reservation that the task may not pass (passing.ts)
+   * What the want's role will have in the account when the ending tasks are gone, beside all holds.
+   * An amount may be negative. A role can always have its guarantee.
+   */
+  freeAfterEnds({ role }: Want, account: Account): Amounts {
+    const free = account.withExclusive(role, { ...account.free })
+    const guarantee = account === this.#cluster && this.capacity.guarantees.get(topRoleOf(role))
+    if (guarantee) {
+      const unused = addAmounts(toAmounts(guarantee), this.consumedNow(topRoleOf(role)), -1)
+      for (const name of AMOUNT_NAMES)
+        if (guarantee[name]) free[name] = Math.max(free[name], unused[name])
+    }
+    for (const size of account.held.values()) addAmounts(free, size, -1)
+    return addAmounts(free, account.ending)
+  }
+
+  /**
+   * What the task may take of an account. It leaves what other waiters hold, unless it is of a
+   * higher class in their role. Each reservation that the task may not pass (passing.ts)
    * cuts the free room down to that reservation's *extra* room, which the reserving work will not
    * need.
    *
@@ -89,7 +113,13 @@ export class Accounts implements PassingFacts {
    */
   leftFor(want: Want, account: Account): Amounts {
     const left = account.freeFor(want.role)
-    for (const reserved of account.reservedRooms) {
+    if (account.held.size > 0 && !(account === this.#cluster && this.isGuaranteed(want))) {
+      const then = addAmounts({ ...left }, account.ending)
+      for (const [holder, size] of account.held)
+        if (!mayUseHeld(want.waiter, holder)) addAmounts(then, size, -1)
+      Object.assign(left, leastOf(left, then))
+    }
+    for (const reserved of account.held.has(want.waiter) ? [] : account.reservedRooms) {
       if (mayPass(want, reserved, this)) continue
       const extra = isOfRole(want, reserved)
         ? reserved.extra
@@ -112,7 +142,7 @@ export class Accounts implements PassingFacts {
    * reserving work starts. With 2 extra cpus, a task of 1 cpu without a time limit leaves 1.
    */
   take(want: Want, agentId: string): Account[] {
-    const charged = this.#accountsOf(want.role, agentId)
+    const charged = this.of(want.role, agentId)
     for (const account of charged) {
       const taken = account.take(want)
       for (const reserved of account.reservedRooms) {
@@ -132,17 +162,16 @@ export class Accounts implements PassingFacts {
    * Whether the task could run on the host if the host had room. The host must satisfy the task's
    * `place` rules, have its features, and be neither barred nor closed for the task. A task with
    * the fixed port 80 also rules out a host on which a task of this scheduler has port 80, unless
-   * that task is being stopped.
+   * that task is being stopped, or `isGone` says that it will be.
    */
-  suits({ waiter, request }: Want, { id, agent }: Host): boolean {
-    const { constraints, counts, features = [], barred } = request
+  suits(want: Want, { id, agent }: Host, isGone?: (task: TaskRecord) => boolean): boolean {
+    const { constraints, counts, features = [], barred, template } = want.request
     if (constraints.broken(agent, counts) ?? barred?.(agent.offer)) return false
     if (missingInOffer(agent.offer, features) !== undefined) return false
-    const fixed = wantedPorts(request.template.ports).filter((port) => port > 0)
-    for (const { task } of (fixed.length > 0 && this.input.books.byAgent.get(id)?.tasks) || [])
-      if (!task.ending && Object.values(task.ports).some((port) => fixed.includes(port)))
-        return false
-    return !this.input.isClosed(waiter, id)
+    const hasFixed = wantedPorts(template.ports).some((port) => port > 0)
+    for (const { task } of (hasFixed && this.input.books.byAgent.get(id)?.tasks) || [])
+      if (blocksPort(want, task) && !isGone?.(task)) return false
+    return !this.input.isClosed(want.waiter, id)
   }
 
   /** The hosts to consider: the one host that the task is tied to, or else all hosts. */
@@ -188,11 +217,6 @@ export class Accounts implements PassingFacts {
     for (const { role, size } of this.#cluster!.taken)
       if (topRoleOf(role) === top) addAmounts(consumed, size)
     return consumed
-  }
-
-  #accountsOf(role: string, agentId: string): Account[] {
-    const host = this.capacity.byId.get(agentId)
-    return [...(host ? [this.agent(host)] : []), ...this.quotas(role)]
   }
 
   #openAgent(host: Host): Account {
@@ -251,6 +275,12 @@ export class Accounts implements PassingFacts {
  */
 export function onlyAgentOf({ request: { binding, agentId } }: Want): string | undefined {
   return binding?.used ? binding.agent_id : agentId
+}
+
+/** Whether the task has a fixed port of the want, and is not being stopped. */
+export function blocksPort({ request }: Want, task: TaskRecord): boolean {
+  const ports = Object.values(task.ports)
+  return !isEnding(task) && wantedPorts(request.template.ports).some((each) => ports.includes(each))
 }
 
 /** Whether the task has the same top-level role as the reserving work. */

@@ -6,7 +6,9 @@
  * 1. The waiter takes an offer for its role, as far as the waiters before it have left room.
  * 2. The waiter *claims* room that is free but not offered to its role, until the offer arrives
  *    (claims.ts).
- * 3. The waiter *reserves* room that running tasks will free (reservations.ts).
+ * 3. The waiter *preempts* a lower class of its role, if it has waited long enough
+ *    (preemptions.ts).
+ * 4. The waiter *reserves* room that running tasks will free (reservations.ts).
  *
  * Example: an agent of 8 cpus runs a task of 5, and the other 3 cpus are on offer. A gang that
  * needs 6 there is first, and reserves. A job behind the gang has tasks of 1 cpu. Two of them
@@ -23,8 +25,16 @@ import type { TaskGroup } from '../../core/groups.ts'
 import type { Wait, Waiter } from '../waiter.ts'
 import { Accounts, onlyAgentOf } from './accounts.ts'
 import { Claims } from './claims.ts'
-import type { Decision, DecisionInput, QueueEntry, Want } from './model.ts'
+import {
+  type Claim,
+  type Decision,
+  type DecisionInput,
+  NO_DECISION,
+  type QueueEntry,
+  type Want,
+} from './model.ts'
 import { demotedBy, hasFixedOrder, inOrder, LAST_POSITION } from './order.ts'
+import { Preemptions } from './preemptions.ts'
 import { Reservations } from './reservations.ts'
 import { Shares } from './shares.ts'
 
@@ -87,11 +97,11 @@ class Decider implements Gate {
   readonly #placer: Placer
   readonly #shares: Shares
   /**
-   * Absent without a recent survey of the agents. Waiters then take offers in order, and neither
-   * claim nor reserve.
+   * Absent without a recent survey of the agents. Waiters then take offers in order, and do not
+   * claim, preempt or reserve.
    */
   readonly #accounting:
-    | { accounts: Accounts; claims: Claims; reservations: Reservations }
+    | { accounts: Accounts; claims: Claims; preemptions: Preemptions; reservations: Reservations }
     | undefined
   readonly #entries = new Map<Wait, QueueEntry>()
   /**
@@ -118,6 +128,7 @@ class Decider implements Gate {
     this.#accounting = accounts && {
       accounts,
       claims: new Claims(accounts),
+      preemptions: new Preemptions(accounts),
       reservations: new Reservations(accounts),
     }
     for (const waiter of waiters) this.#entries.set(waiter.wait, this.#lastEntry(waiter))
@@ -159,6 +170,8 @@ class Decider implements Gate {
     for (const [position, { wait }] of [...this.#finished, ...line.toReversed()].entries())
       this.#update(wait, { position })
     return {
+      ...NO_DECISION,
+      ...this.#accounting?.preemptions.finish(),
       entries: this.#entries,
       claims: this.#accounting?.claims.all ?? [],
       attempts: this.#accounting?.claims.attempts ?? new Map(),
@@ -168,10 +181,10 @@ class Decider implements Gate {
   }
 
   leftOn(want: Want, agentId: string): Amounts | undefined {
-    const { accounts, claims, reservations } = this.#accounting ?? {}
-    const { restarts } = this.#input
-    if (!accounts || claims!.all.length + reservations!.all.length + restarts.length === 0)
-      return undefined
+    if (this.#accounting === undefined) return undefined
+    const { accounts, claims, preemptions, reservations } = this.#accounting
+    const booked = claims.all.length + reservations.all.length + this.#input.restarts.length
+    if (booked === 0 && !preemptions.holdsAny) return undefined
     const host = accounts.capacity.byId.get(agentId)
     const account = host && accounts.agent(host)
     return account?.isClaimedOrReserved ? accounts.leftFor(want, account) : undefined
@@ -193,6 +206,7 @@ class Decider implements Gate {
     this.#starts++
     this.#accounting?.accounts.take(want, agentId)
     this.#accounting?.claims.noteStart(want)
+    this.#accounting?.preemptions.release(want, agentId)
     this.#noteServed(want, 1)
     const passedMs = this.#input.monotonicMs
     if (!waiter.isLasting)
@@ -207,14 +221,14 @@ class Decider implements Gate {
   }
 
   /**
-   * Lets the waiter take offers, else claim, else reserve. Returns whether the waiter may get
-   * another turn.
+   * Lets the waiter take offers, else claim, else preempt or reserve. Returns whether the waiter
+   * may get another turn.
    */
   #takeTurn(waiter: Waiter, most: number): boolean {
     const placing = this.#placer.place(waiter, most, this)
     if (placing !== 'blocked') return placing === 'more'
-    const { claims } = this.#accounting ?? {}
-    if (claims === undefined) return this.#leaveWaiting(waiter)
+    if (this.#accounting === undefined) return this.#leaveWaiting(waiter)
+    const { claims, preemptions } = this.#accounting
     const blocked: Want[] = []
     for (const want of this.#placer.unplaced(waiter)) {
       const isTied = onlyAgentOf(want) !== undefined
@@ -222,15 +236,22 @@ class Decider implements Gate {
       // with nobody.
       if (excessOf(want.size, noAmounts()) === undefined) continue
       // Once a task that may run anywhere has found no room, only tasks with a fixed agent try.
-      if (!isTied && blocked.some((each) => onlyAgentOf(each) === undefined)) continue
-      if (claims.claim(want)) {
+      const tries = isTied || blocked.every((each) => onlyAgentOf(each) !== undefined)
+      if (tries && claims.claim(want)) {
+        preemptions.noteClaim(claims.all.at(-1) as Claim)
         this.#claimed.set(waiter, want.count + (this.#claimed.get(waiter) ?? 0))
         this.#noteServed(want, want.count)
         if (!waiter.isLasting) return true
       } else blocked.push(want)
       if (!waiter.isLasting || claims.isFull) break
     }
-    return this.#leaveWaiting(waiter, claims.isFull ? undefined : blocked[0])
+    const [first] = blocked
+    if (first === undefined || claims.isFull) return this.#leaveWaiting(waiter)
+    // All tasks of an array are like its first.
+    const isArray = !waiter.isLasting && !waiter.group.together
+    const waiting = waiter.group.pending.length - (this.#served.get(waiter) ?? 0)
+    const holds = preemptions.review(waiter, isArray ? Array<Want>(waiting).fill(first) : blocked)
+    return this.#leaveWaiting(waiter, holds ? undefined : first)
   }
 
   /**

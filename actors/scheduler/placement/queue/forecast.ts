@@ -184,12 +184,13 @@ export class Forecaster {
   }
 
   /**
-   * What the waiter's role can use of the account. Earlier reservations are served first: with 3
-   * free cpus and an earlier reservation of 6, the result is -3.
+   * What the waiter's role can use of the account. Holds and earlier reservations are served first:
+   * with 3 free cpus and an earlier reservation of 6, the result is -3.
    */
   #freeOn(account: Account): Amounts {
     const free = account.withExclusive(this.#want.role, { ...account.free })
     for (const { need } of account.reservedRooms) addAmounts(free, need, -1)
+    for (const size of account.held.values()) addAmounts(free, size, -1)
     return free
   }
 

@@ -10,11 +10,13 @@
  * - The *books* are the sums of the scheduler's tasks, and a *survey* is the master's last answer
  *   about agents and quotas.
  *
- * Each decision makes all claims and reservations anew. Only `entries` and `attempts` carry over to
- * the next decision.
+ * Each decision makes all claims and reservations anew. Only `entries`, `attempts` and `preemptions`
+ * carry over to the next decision.
  */
 import type { Amounts } from '../../../../src/workloads/fit/amounts.ts'
 import type { Books } from '../../core/books.ts'
+import type { TaskRecord } from '../../core/task-records.ts'
+import type { Workload } from '../../core/workload.ts'
 import type { PlacementRequest } from '../fit.ts'
 import type { Wait, Waiter } from '../waiter.ts'
 import type { Capacity } from './capacity.ts'
@@ -77,6 +79,11 @@ export interface Decision {
    * By kind of task (claims.ts): the history of its claims since a task of that kind last started.
    */
   readonly attempts: ReadonlyMap<string, ClaimAttempt>
+  readonly preemptions: ReadonlyMap<Wait, Preemption>
+  /** The tasks to kill, each with the waiter of a higher class that it ends for. */
+  readonly victims: ReadonlyArray<{ workload: Workload; task: TaskRecord; preemptor: Waiter }>
+  /** When a waiter next searches for victims, so that a decision must follow. Infinity if none does. */
+  readonly searchMs: number
   /**
    * The decision has not looked at all waiting tasks, and more may fit the offers. Another decision
    * must follow at once.
@@ -89,6 +96,9 @@ export const NO_DECISION: Decision = {
   claims: [],
   reservations: [],
   attempts: new Map(),
+  preemptions: new Map(),
+  victims: [],
+  searchMs: Number.POSITIVE_INFINITY,
   isIncomplete: false,
 }
 
@@ -186,6 +196,24 @@ export interface ReservingState {
    */
   readonly madeMs: number
   readonly chosenMs: number
+}
+
+/** What the queue remembers about a waiter in whose role a lower class runs (preemptions.ts). */
+export interface Preemption {
+  /** From when the waiter may kill, and when it next searches for victims. */
+  readonly dueMs: number
+  readonly searchMs: number
+  /** At the last search before `dueMs`, victims would have made room. */
+  readonly isPossible: boolean
+  /** The room that the waiter has killed for, and when the waiter last asked for it. */
+  readonly holds: readonly Hold[]
+  readonly reviewedMs: number
+}
+
+/** Room for one task that is free, or that ending tasks will free. */
+export interface Hold {
+  readonly want: Want
+  readonly agentId: string
 }
 
 /** Free room that is booked for a want until the offer for its role arrives. */

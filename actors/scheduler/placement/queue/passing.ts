@@ -39,6 +39,12 @@ export function outranks(waiter: Waiter, reserver: Waiter): boolean {
   return waiter.isLasting && !reserver.isLasting
 }
 
+/** Whether the waiter may use room that `holder` has preempted for: as a higher class of its role. */
+export function mayUseHeld(waiter: Waiter, holder: Waiter): boolean {
+  const isAbove = waiter.role === holder.role && waiter.workload.rank > holder.workload.rank
+  return waiter === holder || isAbove
+}
+
 /**
  * Whether the task's time limit ends before the reserver can start, so that the task delays nothing
  * (backfill). At 12:00, with a start at 12:30, a limit of 30 minutes ends in time, and a limit of

@@ -41,6 +41,12 @@ export function takeSlots(slots: Iterable<Host>, want: Want, most: number): Map<
   return chosen
 }
 
+/** Whether a task of the want may rule out a slot for another, by `max_per` or a fixed port. */
+export function excludesSiblings({ waiter, request }: Want): boolean {
+  const hasFixedPort = wantedPorts(request.template.ports).some((port) => port > 0)
+  return hasFixedPort || Object.keys(waiter.group.place.max_per).length > 0
+}
+
 export function tasksIn(places: ReadonlyMap<unknown, number>): number {
   return [...places.values()].reduce((sum, tasks) => sum + tasks, 0)
 }
