@@ -4,8 +4,9 @@
  */
 import { stream } from '../../../src/adapters/index.ts'
 import type { Random } from '../../../src/runtime/ports.ts'
-import { pick } from '../chance.ts'
+import { pick, several } from '../chance.ts'
 import { drawHealthyIoMs } from '../io-time.ts'
+import { drawClassesPlan } from './draw-classes.ts'
 import { type Amounts, endlessS, type Host, type QueuePlan, type Role, type Work } from './plan.ts'
 
 /** The chance of each, in the plans that have the most. */
@@ -44,13 +45,19 @@ const themes: ReadonlyArray<readonly Feature[]> = [
   ['roles', 'preemption', 'guarantees'],
 ]
 
+/** Of the plans in which a higher class must preempt. */
+const classesChance = 0.2
+
 const hostMem = 4096
 const arrayTasks = 100
 /** A task of a higher class preempts after three minutes. */
 const endS = 320
 
 export function drawQueuePlan(seed: string): QueuePlan {
-  return { ...new Drawing(stream(seed, 'plan')).plan(), ioMs: drawHealthyIoMs(seed) }
+  const draw = stream(seed, 'plan')
+  const isAboutClasses = stream(seed, 'classes').next() < classesChance
+  const plan = isAboutClasses ? drawClassesPlan(draw) : new Drawing(draw).plan()
+  return { ...plan, ioMs: drawHealthyIoMs(seed) }
 }
 
 class Drawing {
@@ -228,8 +235,4 @@ class Drawing {
       ...(hasModel && { model: pick(draw, this.#hosts).model }),
     }
   }
-}
-
-function several<T>(length: number, make: (index: number) => T): T[] {
-  return Array.from({ length }, (_, index) => make(index))
 }

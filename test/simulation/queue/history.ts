@@ -9,8 +9,15 @@ export interface Task {
   readonly isUpdated?: boolean
   /** Infinite while it runs. */
   endS: number
+  /** When it got SIGTERM, if it needs time to end. */
+  toldS?: number
   /** An instance is `replaced` by an update. Any other end by a signal is a kill. */
   end?: 'finished' | 'crashed' | 'replaced' | 'killed'
+}
+
+/** When it began to end. Infinite if it has not. */
+export function toldOf({ toldS, endS }: Task): number {
+  return toldS ?? endS
 }
 
 export interface Entry {
@@ -18,6 +25,7 @@ export interface Entry {
   /** Absent if it waits for something else than resources. */
   readonly position?: number | undefined
   readonly startsByS?: number | undefined
+  readonly preemptsAtS?: number | undefined
   readonly reasons: ReadonlyArray<{ code: string; message: string; host?: string }>
 }
 

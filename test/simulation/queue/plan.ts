@@ -43,6 +43,8 @@ export interface Work {
   readonly limitsRun?: boolean
   /** It runs only on hosts of this model. */
   readonly model?: string
+  /** How long its tasks need to end after SIGTERM. Only for tasks that end in no other way. */
+  readonly savingS?: number
   /** When an instance of the service crashes. */
   readonly crashS?: number
   /** When the service gets a new version. */

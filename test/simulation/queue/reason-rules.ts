@@ -7,9 +7,11 @@ import {
   isShownToReserve,
   type Moment,
   mayBeBefore,
+  patienceS,
+  toldOf,
   type Waiter,
 } from './history.ts'
-import { holdsBeside } from './passing.ts'
+import { holdsBeside, outranks } from './passing.ts'
 import { usedBy } from './plan.ts'
 import { fits, fitsOn, isWithinLimit, placementsOf } from './room.ts'
 import { isPreempting } from './wait-rules.ts'
@@ -54,7 +56,16 @@ const checks: Readonly<Record<string, Check>> = {
       (other) => other !== waiter && (mayBeBefore(other, waiter) || isShownToReserve(other)),
     ),
   PREEMPTED: ({ tasks }, { work }, { atS }) =>
-    tasks.some((task) => task.work === work && task.end === 'killed' && task.endS <= atS),
+    tasks.some((task) => task.work === work && task.end === 'killed' && toldOf(task) <= atS),
+  PREEMPTS({ plan, tasks }, { work, beganS, entry }, { running, atS }) {
+    const lower = tasks.filter((task) => outranks(work, task.work))
+    if (entry?.preemptsAtS === undefined)
+      return lower.some((task) => task.end === 'killed' && toldOf(task) <= atS)
+    // Its search for victims may be 10 s old.
+    const staying = running.filter((task) => !lower.includes(task) && task.startS < atS - patienceS)
+    // A service begins to wait when its instance gets SIGTERM.
+    return entry.preemptsAtS > beganS - (work.savingS ?? 0) + 175 && fits(plan, work, staying)
+  },
 }
 
 /**

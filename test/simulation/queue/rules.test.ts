@@ -253,4 +253,28 @@ test('Q6: a job without GPUs uses a host with GPUs only if no other has room', (
   assert.equal(broken({ hosts, tasks: [other, plain] }), [])
 })
 
+const urgent = job('urgent', 1, 1, { class: 'preferred' })
+/** Four tasks of 1 cpu fill the host. The last ones get their signal at these times, and end at 260 s. */
+function filled(...toldS: number[]): Task[] {
+  return [0, 1, 2, 3].map((index) => {
+    const work = job(`low${index}`, 1, 0)
+    const atS = toldS[3 - index]
+    return atS === undefined ? ran(work, 0) : ran(work, 0, 260, { end: 'killed', toldS: atS })
+  })
+}
+
+test('Q7: one task of 1 cpu needs one victim, however slowly that ends', () => {
+  const story = (tasks: Task[]) => broken({ tasks, waiting: [urgent], endS: 255 })
+  assert.equal(story(filled(181)), [])
+  assert.equal(story(filled(181, 181)), ['Q7'])
+  assert.equal(story(filled(181, 241)), ['Q7'])
+})
+
+test('Q8: work preempts after three minutes, for all its tasks', () => {
+  const story = (tasks: Task[]) => broken({ tasks, waiting: [{ ...urgent, count: 2 }], endS: 220 })
+  assert.equal(story(filled(181, 181)), [])
+  assert.equal(story(filled(181)), ['Q8'])
+  assert.equal(story(filled()), ['Q8'])
+})
+
 test.run()

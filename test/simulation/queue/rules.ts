@@ -1,4 +1,5 @@
 /** Judges a history. Each rule looks only at what ran, and at what `meseta queue` showed. */
+import { missedPreemption, spareVictim } from './class-rules.ts'
 import { type Finding, type History, momentsOf } from './history.ts'
 import { brokenPromise, overtaking } from './overtaking-rules.ts'
 import { falseReason } from './reason-rules.ts'
@@ -13,6 +14,8 @@ const rules = [
   needlessKill,
   falseReason,
   needlessGpuHost,
+  spareVictim,
+  missedPreemption,
 ]
 
 /** The first finding of each rule, the earliest first. */

@@ -1,6 +1,7 @@
 /** Submits the work of a plan to a cluster in memory, as its users would, and records what happens. */
 import { crc32 } from 'node:zlib'
 import type { QueueEntry, WorkCall } from '../../../protocol/work/index.ts'
+import type { Behaviour } from '../../../src/adapters/index.ts'
 import { forgetPids } from '../../../src/runtime/pid.ts'
 import type { SpawnOptions } from '../../../src/runtime/ports.ts'
 import { quotaConfig } from '../../support/allocation.ts'
@@ -91,7 +92,7 @@ class Recording {
     for (const { name } of plan.hosts)
       cluster.world.ports(name).processes.script(
         ({ args }) => args.at(-1)?.startsWith('work ') === true,
-        (options) => ({ program: (exit) => this.#program(name, options, exit) }),
+        (options) => this.#behaviour(name, options),
       )
   }
 
@@ -114,17 +115,33 @@ class Recording {
   }
 
   /** Its command is `work NAME VERSION`. That of a framework's task ends with its index. */
-  #program(host: string, { args, env }: SpawnOptions, exit: (code: number) => void): () => void {
-    const { clock } = this.#cluster.world
+  #behaviour(host: string, { args, env }: SpawnOptions): Behaviour {
     const [, name, version, index = env.MESETA_INDEX ?? 0] = args.at(-1)!.split(' ')
     const work = this.#plan.work.find((each) => each.name === name)!
     const isUpdated = version === '2'
     const task: Task = { work, host, isUpdated, startS: this.#nowS, endS: Number.POSITIVE_INFINITY }
+    const onSignal = () => {
+      if (work.savingS === undefined) return 'end'
+      task.toldS ??= this.#nowS
+      task.end = 'killed'
+      return { afterMs: work.savingS * 1000, exitCode: 143 }
+    }
+    return {
+      program: (exit) => this.#program(task, Number(index), exit),
+      get onTerminate() {
+        return onSignal()
+      },
+    }
+  }
+
+  #program(task: Task, index: number, exit: (code: number) => void): () => void {
+    const { clock } = this.#cluster.world
+    const { work, isUpdated } = task
     const endAs = (end: 'finished' | 'crashed') => () => {
       task.end = end
       exit(end === 'finished' ? 0 : 1)
     }
-    const timer = clock.setTimeout(endAs('finished'), runTimeOf(work, Number(index)) * 1000)
+    const timer = clock.setTimeout(endAs('finished'), runTimeOf(work, index) * 1000)
     this.#tasks.push(task)
     this.#crashes.set(task, endAs('crashed'))
     return () => {
@@ -140,7 +157,7 @@ class Recording {
   }
 
   async #submit(work: Work, version: number): Promise<void> {
-    const { kind, size, count, model, limitS, owner } = work
+    const { kind, size, count, model, limitS, savingS, owner } = work
     const command = `work ${work.name} ${version}`
     if (kind === 'framework') {
       const children = [frameworkOf(work, (index) => `${command} ${index}`)]
@@ -154,6 +171,7 @@ class Recording {
       class: work.class,
       ...(model !== undefined && { place: { on: { model } } }),
       ...(limitS !== undefined && { [work.limitsRun ? 'time_limit' : 'task_time_limit']: limitS }),
+      ...(savingS !== undefined && { kill_grace: savingS + 10 }),
       ...(kind === 'gang' && { together: true }),
       ...(kind === 'service' && { update: { healthy_after: 1 } }),
     }
@@ -164,9 +182,10 @@ class Recording {
 
   async #look(): Promise<void> {
     const queue: QueueEntry[] = (await this.#call({ type: 'GET_QUEUE' })).get_queue.queue
-    const entries = queue.map(({ name, position, starts_by, reasons = [] }) => ({
+    const entries = queue.map(({ name, position, starts_by, preempts_at, reasons = [] }) => ({
       work: this.#plan.work.find((each) => name === `${each.role}/${each.name}`)!,
       startsByS: starts_by === undefined ? undefined : starts_by - this.#zeroMs / 1000,
+      preemptsAtS: preempts_at && preempts_at - this.#zeroMs / 1000,
       position,
       reasons,
     }))

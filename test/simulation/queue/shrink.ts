@@ -53,12 +53,12 @@ function smallerPlans(plan: QueuePlan): QueuePlan[] {
 }
 
 function plainerWork(work: Work): Work[] {
-  const without = (field: 'limitS' | 'model' | 'crashS' | 'updateS'): Work => {
+  const without = (field: 'limitS' | 'model' | 'savingS' | 'crashS' | 'updateS'): Work => {
     const { [field]: _, ...rest } = work
     return rest
   }
   return [
-    ...(['limitS', 'model', 'crashS', 'updateS'] as const).map(without),
+    ...(['limitS', 'model', 'savingS', 'crashS', 'updateS'] as const).map(without),
     { ...work, class: 'normal' },
     { ...work, owner: 'ann' },
     { ...work, size: { ...work.size, mem: 64 } },

@@ -64,13 +64,15 @@ function planLines({ hosts, roles, work, preemption, isWatched }: QueuePlan): st
 }
 
 function workText(work: Work): string {
-  const { kind, role, name, owner, count, size, atS, runS, limitS, model, crashS, updateS } = work
+  const { kind, role, name, owner, count, size, atS, runS, limitS, model } = work
+  const { savingS, crashS, updateS } = work
   return listOf(
     `${kind} ${role}/${name} of ${owner} at ${atS} s: ${count} x ${sizeText(size)}`,
     runS !== endlessS && `runs ${runS} s`,
     limitS !== undefined && `${work.limitsRun ? 'time_limit' : 'task_time_limit'} ${limitS} s`,
     work.class !== 'normal' && work.class,
     model !== undefined && `on model ${model}`,
+    savingS !== undefined && `needs ${savingS} s to end`,
     crashS !== undefined && `crashes at ${crashS} s`,
     updateS !== undefined && `is updated at ${updateS} s`,
   )
@@ -84,8 +86,13 @@ function allEvents({ tasks, looks }: History): Event[] {
     killed: 'is killed',
   }
   const events: Event[] = [
+    ...tasks.flatMap(({ work, host, toldS }) =>
+      toldS === undefined ? [] : { atS: toldS, work, text: `${work.name} gets SIGTERM on ${host}` },
+    ),
     ...tasks.flatMap(({ work, host, endS, end }) =>
-      end === undefined ? [] : { atS: endS, work, text: `${work.name} ${ends[end]} on ${host}` },
+      end === undefined || !Number.isFinite(endS)
+        ? []
+        : { atS: endS, work, text: `${work.name} ${ends[end]} on ${host}` },
     ),
     ...tasks.map(({ work, host, startS }) => {
       return { atS: startS, work, text: `${work.name} starts on ${host}` }
@@ -102,10 +109,11 @@ function allEvents({ tasks, looks }: History): Event[] {
   return events.sort((a, b) => a.atS - b.atS)
 }
 
-function entryText({ position, startsByS, reasons }: Entry): string {
+function entryText({ position, startsByS, preemptsAtS, reasons }: Entry): string {
   return listOf(
     `at ${position ?? 'no position'}`,
     startsByS !== undefined && `to start by ${Math.round(startsByS)} s`,
+    preemptsAtS !== undefined && `to preempt at ${Math.round(preemptsAtS)} s`,
     ...reasons.map(({ code, message }) => `${code} "${message}"`),
   )
 }

@@ -1,5 +1,12 @@
 /** The rules about work that fits free room: Q1, Q4 and Q6. */
-import { type Finding, firstLasting, type History, type Moment, patienceS } from './history.ts'
+import {
+  type Finding,
+  firstLasting,
+  type History,
+  type Moment,
+  patienceS,
+  toldOf,
+} from './history.ts'
 import { holdsBeside, outranks, reservationsAgainst } from './passing.ts'
 import { graceS, type QueuePlan, type Work, widthOf } from './plan.ts'
 import { fits, fitsOn, isWithinLimit, placementsOf, type Use } from './room.ts'
@@ -10,7 +17,8 @@ const keptAfterKillS = 12
 /** Whether room may be kept at that time for work that tasks are killed for. */
 export function isPreempting({ tasks }: History, atS: number): boolean {
   return tasks.some(
-    ({ end, endS }) => end === 'killed' && atS > endS - graceS - 2 && atS < endS + keptAfterKillS,
+    (task) =>
+      task.end === 'killed' && atS > toldOf(task) - graceS - 2 && atS < task.endS + keptAfterKillS,
   )
 }
 
@@ -41,8 +49,10 @@ export function needlessKill(
   { plan, tasks }: History,
   moments: readonly Moment[],
 ): Finding | undefined {
-  const victims = tasks.filter(({ end }) => end === 'killed').sort((a, b) => a.endS - b.endS)
-  for (const { work, host, endS } of victims) {
+  const victims = tasks.filter(({ end }) => end === 'killed').sort((a, b) => toldOf(a) - toldOf(b))
+  for (const victim of victims) {
+    const { work, host } = victim
+    const endS = toldOf(victim)
     const mayPreempt = (other: Work) =>
       fits(plan, other, []) &&
       (outranks(other, work) || (plan.preemption !== 'off' && other.role !== work.role))
@@ -61,7 +71,11 @@ export function needlessKill(
 }
 
 /** Whether all of them fit, wherever the earlier ones go. */
-function fitAnyhow(plan: QueuePlan, [first, ...rest]: Work[], uses: readonly Use[]): boolean {
+export function fitAnyhow(
+  plan: QueuePlan,
+  [first, ...rest]: Work[],
+  uses: readonly Use[],
+): boolean {
   if (first === undefined) return true
   const all = placementsOf(plan, first, uses)
   return all.length > 0 && all.every((each) => fitAnyhow(plan, rest, [...uses, ...each]))
