@@ -59,6 +59,7 @@ export interface Waiter {
 export interface Moment {
   readonly atS: number
   readonly running: readonly Task[]
+  readonly ended: readonly Task[]
   readonly waiting: readonly Waiter[]
   /** The last one. */
   readonly look: Look | undefined
@@ -100,8 +101,9 @@ export function momentsOf({ plan, tasks, looks, endS }: History): Moment[] {
         return { work, count, beganS, sinceS, entry }
       })
       const running = started.filter((task) => task.endS > atS)
+      const ended = started.filter((task) => task.endS <= atS)
       if (starting !== undefined) started.push(starting)
-      return { ...time, running, waiting, look }
+      return { ...time, running, ended, waiting, look }
     })
 }
 
