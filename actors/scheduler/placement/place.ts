@@ -12,7 +12,7 @@ import type { Offer } from '../../../protocol/v1/index.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
-import { type Core, scheduleEvaluation } from '../core/state.ts'
+import type { Core } from '../core/state.ts'
 import { deletePlan } from '../core/tables.ts'
 import { nextDemandMs, stateDemand } from './demand.ts'
 import { admitDrivers } from './driver-admission.ts'
@@ -26,7 +26,6 @@ import { NO_DECISION } from './queue/model.ts'
 import { expireRestarts } from './restarts.ts'
 import { nextSpreadingMs } from './spread.ts'
 import type { PlacementState } from './state.ts'
-import { Surveyor } from './survey.ts'
 import { waitersOf } from './waiters.ts'
 
 /**
@@ -44,7 +43,6 @@ export function createPlacement(
   return {
     ...core,
     ...given,
-    surveyor: new Surveyor(core.cx, core.books, () => scheduleEvaluation(core)),
     heldOffers: new HeldOffers(core.cx),
     keptRooms: new KeptRooms(core.cx),
     failingHosts: new FailingHosts(core),

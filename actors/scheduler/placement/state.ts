@@ -17,7 +17,6 @@ import type { FailingHosts } from './failing-hosts.ts'
 import type { HeldOffers } from './held-offers.ts'
 import type { KeptRooms } from './kept-rooms.ts'
 import type { Decision, Restart } from './queue/model.ts'
-import type { Surveyor } from './survey.ts'
 import type { Wait } from './waiter.ts'
 
 export interface PlacementState extends Core {
@@ -28,8 +27,6 @@ export interface PlacementState extends Core {
   readonly hooks: readonly LaunchHook[]
   /** Whether a proxy listens on a port. Tasks avoid such ports. */
   readonly isRouted: (port: number) => boolean
-  /** Asks the master about agents, quotas and weights. */
-  readonly surveyor: Surveyor
   /** The offers that other frameworks leave unanswered. Only for explanations. */
   readonly heldOffers: HeldOffers
   /** The room that the master keeps for the scheduler's tasks. Only for explanations. */
