@@ -44,6 +44,7 @@ import { PruneImages } from './images.ts'
 import { offerCalls } from './offers.ts'
 import { GetOperations, resourceCalls } from './resources.ts'
 import { GetSandboxes } from './sandboxes.ts'
+import { GetSummary } from './summary.ts'
 import { teamCalls } from './teams.ts'
 import { GetUsage } from './usage.ts'
 
@@ -57,6 +58,7 @@ export * from './images.ts'
 export * from './offers.ts'
 export * from './resources.ts'
 export * from './sandboxes.ts'
+export * from './summary.ts'
 export * from './teams.ts'
 export * from './usage.ts'
 
@@ -149,8 +151,14 @@ export const GetAgents = list(
   'GET_AGENTS',
   'The agents and their resources.',
   { get_agents: MasterAgents },
-  /** Meseta only: just the agents with this host name, or whose ids begin with it. */
-  { named: Type.Optional(Type.String()) },
+  {
+    /** Meseta only: just the agents with this host name, or whose ids begin with it. */
+    named: Type.Optional(Type.String()),
+    /** Meseta only: just the agents with reservations, and so all that have volumes. */
+    reserved: Type.Optional(Type.Boolean()),
+    /** Meseta only: just the id, host name and version of each agent, and whether it is active. */
+    brief: Type.Optional(Type.Boolean()),
+  },
 )
 
 export const GetFrameworks = list('GET_FRAMEWORKS', 'All frameworks, including ended ones.', {
@@ -170,6 +178,8 @@ export const GetTasks = list(
     id_prefix: Type.Optional(Type.String()),
     /** Meseta only: just the tasks on the agent with this id. */
     on_agent: Type.Optional(Type.String()),
+    /** Meseta only: just the name, ids and state of each task, and the states, times and labels of its statuses. */
+    brief: Type.Optional(Type.Boolean()),
   },
 )
 
@@ -226,6 +236,7 @@ export const masterCalls = [
   GetVersion,
   GetMetrics,
   GetState,
+  GetSummary,
   GetAgents,
   GetFrameworks,
   GetExecutors,

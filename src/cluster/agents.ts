@@ -18,7 +18,12 @@ export async function agentsOf(client: ClusterClient, named?: string): Promise<A
   return (await client.master(GetAgents, named ? { named } : {})).get_agents.agents
 }
 
-/** The same, by id and host name. */
+/** At least the agents with reservations or volumes. COMPAT(0.9.0): its masters send all. */
+export async function reservingAgents(client: ClusterClient): Promise<AgentState[]> {
+  return (await client.master(GetAgents, { reserved: true })).get_agents.agents
+}
+
+/** The registered agents, by id and host name. */
 export async function agentCandidates(client: ClusterClient, named?: string) {
   return (await agentsOf(client, named)).map((agent) => ({
     id: idOf(agent),
@@ -32,7 +37,8 @@ export async function hostNames(
   client: ClusterClient,
   named?: string,
 ): Promise<Map<string, string>> {
-  const agents = await agentsOf(client, named)
+  const { agents } = (await client.master(GetAgents, { brief: true, ...(named && { named }) }))
+    .get_agents
   return new Map(agents.map((agent) => [idOf(agent), agent.agent_info.hostname]))
 }
 

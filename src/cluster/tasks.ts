@@ -1,6 +1,6 @@
 /** Lists the master's tasks, and finds the one that a user names. */
 
-import { GetTasks } from '../../protocol/operator/index.ts'
+import { GetTasks, type MasterTasks } from '../../protocol/operator/index.ts'
 import { workloadLabel } from '../../protocol/usage.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
@@ -24,8 +24,16 @@ import { type VisibleTeams, visibleTeams } from './teams.ts'
  * @param id_prefix lets the master leave out the others. COMPAT(0.9.0): its masters send all.
  */
 export async function allTasks(client: ClusterClient, id_prefix?: string): Promise<Task[]> {
-  const { get_tasks: listed } = await client.master(GetTasks, id_prefix ? { id_prefix } : {})
-  return [...listed.tasks, ...listed.unreachable_tasks, ...listed.completed_tasks]
+  return joined((await client.master(GetTasks, id_prefix ? { id_prefix } : {})).get_tasks)
+}
+
+/** All tasks, with only the fields of `brief` in GET_TASKS. They take a third of the bytes. */
+export async function briefTasks(client: ClusterClient): Promise<Task[]> {
+  return joined((await client.master(GetTasks, { brief: true })).get_tasks)
+}
+
+function joined({ tasks, unreachable_tasks, completed_tasks }: MasterTasks): Task[] {
+  return [...tasks, ...unreachable_tasks, ...completed_tasks]
 }
 
 /** A task that a user may name. */

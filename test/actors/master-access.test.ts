@@ -363,6 +363,13 @@ test('lists of agents omit what is reserved for hidden roles', async () => {
   assert.equal([total.includes('dev'), total.includes('eng')], [false, true])
   assert.equal(own, [undefined, 'eng'])
   assert.ok((await cpus('boss'))[0].includes('dev'))
+  await m.agent('b', [scalar('cpus', 4), of('dev')])
+  const counts = async (login: string) => [
+    (await m.operateAs(login, { type: 'GET_AGENTS', reserved: true })).get_agents.agents.length,
+    (await m.operateAs(login, { type: 'GET_SUMMARY' })).get_summary.resources[0].total,
+  ]
+  assert.equal(await counts('ops'), [1, 9])
+  assert.equal(await counts('boss'), [2, 11])
   await m.stop()
 })
 

@@ -3,11 +3,15 @@ import { decode, encode } from '../../protocol/codec.ts'
 import { isList, masterCalls } from '../../protocol/operator/index.ts'
 import { joinPages } from '../../protocol/paging.ts'
 import type { Task } from '../../protocol/v1/index.ts'
+import { CommandError } from '../../src/base/command-error.ts'
+import { defined } from '../../src/base/defined.ts'
+import { readSummary } from '../../src/cluster/summary.ts'
 import {
   type Document,
   launch,
   type MasterWorld,
   masterWorld,
+  scalar,
   type TestAgent,
   type TestFramework,
   task,
@@ -73,6 +77,25 @@ test('tasks are selected by the beginning of their ids, and by their agent', asy
   assert.equal(await listed({ on_agent: (await m.agent('b')).id }), [])
 })
 
+test('a brief task has what a table of tasks shows', async () => {
+  const m = await masterWorld()
+  const framework = await m.framework()
+  const agent = await m.agent('a')
+  const offer = await framework.offer()
+  await framework.accept(offer, [launch(task('t', offer))])
+  await agent.update(framework, 't', 'TASK_RUNNING')
+  const listed = async (brief: boolean) =>
+    (await m.operate({ type: 'GET_TASKS', brief })).get_tasks.tasks[0]
+  const { name, task_id, framework_id, agent_id, state, statuses } = await listed(false)
+  const status = {
+    task_id,
+    state: 'TASK_RUNNING',
+    ...defined({ timestamp: statuses[0].timestamp }),
+  }
+  const expected = { name, task_id, framework_id, agent_id, state, statuses: [status] }
+  assert.equal(await listed(true), expected)
+})
+
 test('agents are selected by host name, or by the beginning of their ids', async () => {
   const m = await masterWorld()
   const [a, b] = [await m.agent('a'), await m.agent('b')]
@@ -86,6 +109,46 @@ test('agents are selected by host name, or by the beginning of their ids', async
   assert.equal(await listed(a.id.slice(0, -1)), [a.id, b.id])
   await m.failOver()
   assert.equal(await listed(a.id), [a.id])
+})
+
+test('agents are listed without their resources, or only if they have reservations', async () => {
+  const m = await masterWorld()
+  const reservations = [{ type: 'STATIC' as const, role: 'eng' }]
+  await m.agent('a')
+  const { id } = await m.agent('b', [{ ...scalar('cpus', 1), reservations }])
+  const listed = async (fields: object) =>
+    (await m.operate({ type: 'GET_AGENTS', ...fields })).get_agents.agents
+  const [, whole] = await listed({})
+  assert.equal(await listed({ reserved: true }), [whole])
+  const agent_info = { id: { value: id }, hostname: whole.agent_info.hostname }
+  const [, brief] = await listed({ brief: true })
+  assert.equal(brief, { agent_info, active: true, version: whole.version })
+})
+
+test('the summary has the totals of the state, also from a master that lacks the call', async () => {
+  const m = await masterWorld()
+  const framework = await m.framework()
+  await m.agent('a')
+  const offer = await framework.offer()
+  await framework.accept(offer, [launch(task('t', offer))], 600)
+  const { id } = await m.agent('b')
+  await m.operate({ type: 'DEACTIVATE_AGENT', deactivate_agent: { agent_id: { value: id } } })
+  const expected = {
+    agents: { active: 1, inactive: 1, recovered: 0 },
+    tasks: { TASK_STAGING: 1, completed: 0 },
+    resources: [
+      { name: 'cpus', total: 8, used: 1, offered: 0 },
+      { name: 'mem', total: 2048, used: 0, offered: 0 },
+    ],
+  }
+  for (const unknown of ['GET_STATE', 'GET_SUMMARY']) {
+    const master = async ({ name }) => {
+      const answer = await m.operate({ type: name === unknown ? 'GET_NOTHING' : name })
+      if (answer.error) throw new CommandError(answer.error.code, answer.error.message)
+      return answer
+    }
+    assert.equal(await readSummary({ master }), expected)
+  }
 })
 
 test('the pages of every list together are the whole list', async () => {

@@ -68,6 +68,7 @@ export const masterCallRows: Calls = {
   GET_MASTER: ['reads', 'nothing'],
   GET_HEALTH_REPORTS: ['reads', 'nothing'],
   GET_AGENT_HEALTH: ['reads', 'nothing'],
+  GET_SUMMARY: ['reads', 'nothing'],
   GET_AGENTS: ['reads', 'nothing'],
   GET_FRAMEWORKS: ['reads', 'nothing'],
   GET_EXECUTORS: ['reads', 'nothing'],

@@ -23,10 +23,12 @@ import { reportUsage } from '../usage/reports.ts'
 import type { Answer } from './answer.ts'
 import {
   agentsDocument,
+  briefTasks,
   executorsDocument,
   frameworksDocument,
   operationsDocument,
   seenOffers,
+  summaryDocument,
   tasksDocument,
 } from './documents.ts'
 import { deactivateAgent, drainAgent, reactivateAgent } from './drain.ts'
@@ -150,14 +152,20 @@ function carryOut(
           last_event: { epoch: state.epoch, sequence: state.lastEvent },
         }
       })
+    case 'GET_SUMMARY':
+      return listUsage(function* () {
+        return { get_summary: yield* summaryDocument(state, may) }
+      })
     case 'GET_AGENTS':
-      return list({ get_agents: agentsDocument(state, may, call.named) })
+      return list({ get_agents: agentsDocument(state, may, call) })
     case 'GET_FRAMEWORKS':
       return listUsage(function* (usage) {
         return { get_frameworks: yield* frameworks(usage) }
       })
-    case 'GET_TASKS':
-      return list({ get_tasks: tasksDocument(state, may, call) })
+    case 'GET_TASKS': {
+      const tasks = tasksDocument(state, may, call)
+      return list({ get_tasks: call.brief ? briefTasks(tasks) : tasks })
+    }
     case 'GET_EXECUTORS':
       return list({ get_executors: { executors: executorsDocument(state, may) } })
     case 'GET_ROLES':

@@ -1,14 +1,19 @@
 /** Lists for operators. */
 
-import type { MasterTasks } from '../../../protocol/operator/index.ts'
+import type { ClusterSummary, MasterCall, MasterTasks } from '../../../protocol/operator/index.ts'
 import { HELD_OFFER_MS } from '../../../protocol/operator/offers.ts'
 import type {
   AgentInfo,
+  AgentState,
   ExecutorState,
   FrameworkInfo,
   FrameworkState,
+  Resource,
 } from '../../../protocol/v1/index.ts'
 import type { InverseOffer } from '../../../protocol/v1/offer.ts'
+import { defined } from '../../../src/base/defined.ts'
+import { mapValues } from '../../../src/base/map-values.ts'
+import { summaryOf } from '../../../src/health/summary.ts'
 import { merge, none, type Resources } from '../../../src/resources/index.ts'
 import { entries } from '../../../src/runtime/paging/index.ts'
 import { allocatedRole, type May, seenAgent, seenInfo, seesFramework } from '../access/index.ts'
@@ -18,9 +23,11 @@ import { offerDocument } from '../books/encoding.ts'
 import { inverseOfferOf } from '../books/preemptions.ts'
 import { addTimes, documents } from '../books/shares.ts'
 import {
+  type Agent,
   awaitedAgents,
   type CompletedFramework,
   type Framework,
+  isInService,
   type MasterState,
   type Offer,
   type Operation,
@@ -30,17 +37,41 @@ import {
 import type { Tally, Usage } from '../books/surveys.ts'
 import { inverseOfferDocument } from '../offers/inverse-offers.ts'
 
+type AgentSelection = Omit<Extract<MasterCall, { type: 'GET_AGENTS' }>, 'type'>
+
 /** GET_AGENTS, whole or in pages. */
-export function agentsDocument(state: MasterState, may: May, named?: string) {
+export function agentsDocument(
+  state: MasterState,
+  may: May,
+  { named, reserved, brief }: AgentSelection = {},
+) {
   const isMeant = ({ id, hostname }: AgentInfo) =>
     named === undefined || hostname === named || id?.value.startsWith(named)
-  const agents = state.agents.values().filter(({ info }) => isMeant(info))
+  const isSeenReservation = ({ reservations = [] }: Resource) =>
+    reservations.length > 0 && reservations.every(({ role }) => may('view_roles', role))
+  const agents = state.agents
+    .values()
+    .filter(({ info, total }) => isMeant(info) && (!reserved || total.some(isSeenReservation)))
   return {
-    agents: entries(agents, (each) => seenAgent(agentDocument(state, each), may)),
+    agents: entries(agents, (each) =>
+      brief ? briefAgent(state, each) : seenAgent(agentDocument(state, each), may),
+    ),
     recovered_agents: awaitedAgents(state)
       .filter(isMeant)
       .map((info) => seenInfo(info, may)),
   }
+}
+
+function briefAgent(state: MasterState, agent: Agent): AgentState {
+  const { id, info, version } = agent
+  const agent_info = { id: { value: id }, hostname: info.hostname }
+  return { agent_info, active: isInService(state, agent), version }
+}
+
+/** GET_SUMMARY. It counts only what the caller may see. One step for each agent. */
+export function summaryDocument(state: MasterState, may: May): Generator<void, ClusterSummary> {
+  const agents = state.agents.values().map((each) => seenAgent(agentDocument(state, each), may))
+  return summaryOf(agents, awaitedAgents(state).length, tasksDocument(state, may))
 }
 
 function completedDocument(completed: CompletedFramework): FrameworkState {
@@ -198,6 +229,23 @@ export function tasksDocument(
       ...frameworks.flatMap(({ completed }) => [...completed.values()]),
     ]),
   }
+}
+
+/** GET_TASKS with `brief`. */
+export function briefTasks({ tasks, unreachable_tasks, completed_tasks }: MasterTasks): object {
+  const brief = ({ name, task_id, framework_id, agent_id, state, statuses = [] }: Task): Task => ({
+    name,
+    task_id,
+    framework_id,
+    agent_id,
+    state,
+    statuses: statuses.map(({ state, timestamp, first_timestamp, labels }) => ({
+      task_id,
+      state,
+      ...defined({ timestamp, first_timestamp, labels }),
+    })),
+  })
+  return mapValues({ tasks, unreachable_tasks, completed_tasks }, (all) => entries(all, brief))
 }
 
 export function executorsDocument(state: MasterState, may: May): ExecutorState[] {

@@ -2,7 +2,7 @@ import { ReserveResources, UnreserveResources } from '../../../protocol/operator
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
-import { agentsOf, findAgent, idOf } from '../../cluster/agents.ts'
+import { findAgent, idOf, reservingAgents } from '../../cluster/agents.ts'
 import { notFound, resolveToEnd } from '../../cluster/ids.ts'
 import { principalFor } from '../../cluster/login.ts'
 import {
@@ -33,7 +33,7 @@ const ls = viewCommand({
   own: { role: option.text('only reservations of this role') },
   async render({ client, options, terminal }) {
     const isMeant = await roleFilter(client, options.role, terminal)
-    const shown = reservationsOf(await agentsOf(client)).filter(({ role }) => isMeant(role))
+    const shown = reservationsOf(await reservingAgents(client)).filter(({ role }) => isMeant(role))
     return renderListing(listing, shown, options.output, terminal)
   },
 })
@@ -90,7 +90,7 @@ const rm = clusterCommand({
   shared: yesSetting,
   async run({ client, options, operands, terminal }) {
     const [given = '', text = ''] = operands
-    const candidates = dynamicOnes(reservationsOf(await agentsOf(client)))
+    const candidates = dynamicOnes(reservationsOf(await reservingAgents(client)))
     if (!candidates.some(({ id, label }) => id.startsWith(given) || label === given)) {
       // The usual advice is a prefix, but only the end of this name may be left out.
       const { message } = notFound('reservation', given, [])

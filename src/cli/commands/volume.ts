@@ -6,7 +6,7 @@ import {
 } from '../../../protocol/operator/index.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { usage } from '../../base/command-error.ts'
-import { agentsOf, findAgent, idOf } from '../../cluster/agents.ts'
+import { findAgent, idOf, reservingAgents } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { resolveAllToEnd, resolveId, resolveToEnd } from '../../cluster/ids.ts'
 import { principalFor } from '../../cluster/login.ts'
@@ -39,7 +39,7 @@ const ls = viewCommand({
   own: { role: option.text('only volumes of this role') },
   async render({ client, options, terminal }) {
     const isMeant = await roleFilter(client, options.role, terminal)
-    const shown = volumesOf(await agentsOf(client)).filter(({ role }) => isMeant(role))
+    const shown = volumesOf(await reservingAgents(client)).filter(({ role }) => isMeant(role))
     return renderListing(listing, shown, options.output, terminal)
   },
 })
@@ -157,7 +157,7 @@ async function leftoverNote(
 ): Promise<string | undefined> {
   const { agent, role, resource } = entry
   if (serviceReservation(resource) === undefined) return undefined
-  const all = reservationsOf((await agentsOf(client).catch(ignoreRefusal)) ?? [])
+  const all = reservationsOf((await reservingAgents(client).catch(ignoreRefusal)) ?? [])
   const left = leftoverOf(all, entry)
   if (left === undefined) return undefined
   const fact = `${amountsText(left.reservation.resources)} stays reserved, and counts in the quota of ${role}.`
@@ -181,7 +181,7 @@ async function findVolume(client: ClusterClient, given: string): Promise<VolumeE
 }
 
 async function volumeCandidates(client: ClusterClient) {
-  return volumesOf(await agentsOf(client)).map((entry) => {
+  return volumesOf(await reservingAgents(client)).map((entry) => {
     const label = `${entry.agent.agent_info.hostname}/${entry.role}/${entry.id}`
     // Only the generated part of an id may be cut short: removing `db` twice must not destroy `db-old`.
     const chosen = entry.id.replace(/(?<=-\d+-)[0-9a-f]{8}-.*|[0-9a-f]{8}-[0-9a-f]{4}-.*/, '')

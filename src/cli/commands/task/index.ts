@@ -9,7 +9,7 @@ import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import { frameworkCandidates } from '../../../cluster/frameworks.ts'
 import { idFilter, namesIn } from '../../../cluster/ids.ts'
 import { firstTaskAdvice } from '../../../cluster/login.ts'
-import { allTasks, elementOf, findTask, findTasks } from '../../../cluster/tasks.ts'
+import { allTasks, briefTasks, elementOf, findTask, findTasks } from '../../../cluster/tasks.ts'
 import { UsageReader } from '../../../cluster/usage.ts'
 import { exitStatusOf, sandboxPath, usageOf } from '../../../sandbox/task.ts'
 import * as option from '../../../settings/option.ts'
@@ -70,8 +70,8 @@ const ls = command({
     const warn = oncePerLine(terminal)
     return withCluster(options, (client) =>
       printOrWatch(options, terminal, async () => {
-        const hosts = await hostNames(client)
-        const tasks = await allTasks(client)
+        const read = options.output === 'wide' || options.output === 'json' ? allTasks : briefTasks
+        const [hosts, tasks] = await Promise.all([hostNames(client), read(client)])
         const isMeant = await filterOf(client, options, tasks, hosts, warn)
         const shown = tasks.filter((task) => isShown(task) && isMeant(task))
         if (options.sort !== undefined) shown.sort(orders[options.sort])

@@ -3,7 +3,7 @@ import { GetFrameworks } from '../../../../protocol/operator/index.ts'
 import { expectsScheduler } from '../../../../protocol/work/framework.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
 import { CommandError, codeOf } from '../../../base/command-error.ts'
-import { agentsOf } from '../../../cluster/agents.ts'
+import { reservingAgents } from '../../../cluster/agents.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { volumesOf } from '../../../cluster/reserved.ts'
 import { isWithin } from '../../../security/acl/index.ts'
@@ -22,7 +22,9 @@ export async function refuseHoldings(
   role: string,
   teams: readonly string[],
 ): Promise<void> {
-  const volumes = volumesOf(await agentsOf(client)).filter((each) => isWithin([role], each.role))
+  const volumes = volumesOf(await reservingAgents(client)).filter((each) =>
+    isWithin([role], each.role),
+  )
   const holdings = [
     ...teams.filter((team) => isWithin([role], team)).map((team) => `the team ${team}`),
     ...(await atScheduler(inAllRoles(client), role)),
