@@ -8,6 +8,11 @@ const selection = Type.Object({
   containing: Type.Optional(Type.String()),
   /** Only the first so many, by name. */
   limit: Type.Optional(Uint32),
+  /**
+   * Of those, only the ones that may need attention: jobs whose last run has failed or was missed,
+   * and services with more to report than that they run.
+   */
+  notable: Type.Optional(Type.Boolean()),
 })
 export interface Selection extends Static<typeof selection> {}
 export const selectionFields = selection.properties

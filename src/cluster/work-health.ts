@@ -9,6 +9,7 @@ import {
   type JobState,
   type ServiceState,
 } from '../../protocol/work/index.ts'
+import type { Selection } from '../../protocol/work/selection.ts'
 import { CommandError } from '../base/command-error.ts'
 import { readList } from '../base/paging.ts'
 import { type AskMaster, readAgents } from '../health/facts.ts'
@@ -22,6 +23,8 @@ export type Work =
       readonly without_proxy?: readonly string[]
       readonly jobs: readonly JobState[]
       readonly failing_hosts?: readonly FailingHost[]
+      /** How many there are, whether or not they are selected. */
+      readonly totals: { readonly services: number; readonly jobs: number }
     }
   /** `none`: the cluster runs without one. `denied`: the login may not ask it. */
   | { readonly scheduler: 'silent' | 'none' | 'denied' }
@@ -29,13 +32,17 @@ export type Work =
 /** How long to wait for a scheduler without work if the broker cannot tell that there is none. */
 const guessMs = 1000
 
-/** Services and jobs. Unlike other commands, it does not wait for a scheduler to take over. */
+/**
+ * Services and jobs. Unlike other commands, it does not wait for a scheduler to take over.
+ * @param selection COMPAT(0.9.0): its schedulers list all, and without a total.
+ */
 export async function readWork(
   client: ClusterClient,
   frameworks: Parameters<typeof expectsScheduler>[0],
+  selection: Selection = {},
 ): Promise<Work> {
-  if (expectsScheduler(frameworks)) return askScheduler(client, 'silent')
-  const asked = askScheduler(client, 'none')
+  if (expectsScheduler(frameworks)) return askScheduler(client, selection, 'silent')
+  const asked = askScheduler(client, selection, 'none')
   // Logins with an account of their own never hear that nobody listens: for them, an absent
   // scheduler is as silent as one that hangs. A call to an agent that does not exist reveals that.
   const guessed = client.request(client.subjects.agentCall('nobody'), {}, guessMs).then(
@@ -49,15 +56,21 @@ export async function readWork(
 /** @param ifAbsent what it means if nobody listens */
 async function askScheduler(
   { request, subjects }: ClusterClient,
+  selection: Selection,
   ifAbsent: 'silent' | 'none',
 ): Promise<Work> {
   const list = <M extends Message>({ name }: M) =>
     readList(
-      (paging) => request(subjects.workCall, { type: name, ...paging }) as Promise<object>,
+      (paging) =>
+        request(subjects.workCall, { type: name, ...selection, ...paging }) as Promise<object>,
     ) as Promise<Reply<M>>
   try {
     const [{ get_services }, { get_jobs }] = await Promise.all([list(GetServices), list(GetJobs)])
-    return { scheduler: 'up', ...get_services, ...get_jobs }
+    const totals = {
+      services: get_services.total ?? get_services.services.length,
+      jobs: get_jobs.total ?? get_jobs.jobs.length,
+    }
+    return { scheduler: 'up', ...get_services, ...get_jobs, totals }
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
     if (error.code === 'DENIED') return { scheduler: 'denied' }

@@ -18,6 +18,29 @@ export function lacksInstances({ count, available, completed = 0 }: Counts): boo
   return available + completed < count
 }
 
+/** The fields of a service that runs well. Any other field, also a new one, may matter to its health. */
+const routineFields: ReadonlySet<string> = new Set<keyof ServiceState>([
+  'name',
+  'owner',
+  'description',
+  'count',
+  'running',
+  'available',
+  'completed',
+  'version',
+  'state',
+  'logins',
+  'preemptions',
+  'demand',
+  'deployment',
+  'outcome',
+])
+
+/** Whether the verdict on a cluster may depend on the service. */
+export function isNotable(service: ServiceState): boolean {
+  return lacksInstances(service) || Object.keys(service).some((key) => !routineFields.has(key))
+}
+
 /** As in `2 of 3 available`, or `1 of 1 completed`. */
 export function availabilityText({ count, available, completed = 0 }: Counts): string {
   if (completed > 0 && available === 0) return `${completed} of ${count} completed`

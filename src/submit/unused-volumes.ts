@@ -125,10 +125,11 @@ export async function findOrphanedVolumes(
 ): Promise<OrphanedVolume[]> {
   const anyRole = inAllRoles(client)
   const present = new Set(services.map(({ name }) => name))
-  const idle = volumesOf(agents)
-    .filter(({ used }) => !used)
-    .filter(({ resource }) => serviceReservation(resource) || isStaticServiceVolume(resource))
-    .map(({ id, agent }) => ({ volume: id, hostname: agent.agent_info.hostname, agent }))
+  const idle = idleVolumes(agents).map(({ id, agent }) => ({
+    volume: id,
+    hostname: agent.agent_info.hostname,
+    agent,
+  }))
 
   const ofRemoved = idle.flatMap((each) => {
     const [name, index] = instanceOfVolume(each.volume)?.split(' ') ?? []
@@ -157,6 +158,18 @@ export async function findOrphanedVolumes(
     if (services.length === 0 && location?.volume !== each.volume) orphans.push(each)
   }
   return orphans.sort((a, b) => (a.volume < b.volume ? -1 : 1))
+}
+
+/** Whether `findOrphanedVolumes` has anything to look at. */
+export function hasIdleVolumes(agents: readonly AgentState[]): boolean {
+  return idleVolumes(agents).length > 0
+}
+
+/** Those that the scheduler has made, and no task uses. */
+function idleVolumes(agents: readonly AgentState[]): VolumeEntry[] {
+  return volumesOf(agents)
+    .filter(({ used }) => !used)
+    .filter(({ resource }) => serviceReservation(resource) || isStaticServiceVolume(resource))
 }
 
 /** Those of one service that does not exist. */

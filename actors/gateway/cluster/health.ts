@@ -28,11 +28,14 @@ export interface Work {
   readonly failing_hosts?: readonly FailingHost[]
 }
 
+/** The verdict needs only the notable services and jobs, and the metrics need all. */
+type Wanted = { readonly notable: true } | { readonly with_metrics: true }
+
 /** @param timeoutMs a leader that hangs must not keep the last answer, which may say that all is well */
 export async function readHealth(
   context: GatewayContext,
   timeoutMs = 3000,
-  wanted: { readonly with_metrics?: boolean } = {},
+  wanted: Wanted = { notable: true },
 ): Promise<Health & Work> {
   const { reads, cluster } = context
   const silent: Work = { scheduler: 'silent' }
@@ -44,14 +47,11 @@ export async function readHealth(
   return { ...judge({ ...facts, ...work }), ...work }
 }
 
-async function readWork(
-  context: GatewayContext,
-  wanted: { readonly with_metrics?: boolean },
-): Promise<Work> {
+async function readWork(context: GatewayContext, wanted: Wanted): Promise<Work> {
   try {
     const [{ get_services }, { get_jobs }] = await Promise.all([
       askScheduler(GetServices, wanted, context),
-      askScheduler(GetJobs, {}, context),
+      askScheduler(GetJobs, { notable: 'notable' in wanted }, context),
     ])
     return { scheduler: 'up', ...get_services, ...get_jobs }
   } catch (error) {

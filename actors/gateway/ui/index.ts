@@ -77,11 +77,12 @@ export function webUi(
       return liveStream({ address, denied, maker, mirror, clock, fault })
     },
     async find(query) {
+      const wanted = (query.text('q') ?? '').trim()
       const [contents, workloads = { services: [], jobs: [] }] = await Promise.all([
         mirror.read(),
-        withTimeout(listWorkloads(sources), clock, schedulerMs),
+        withTimeout(listWorkloads(sources, wanted), clock, schedulerMs),
       ])
-      return json(search(query.text('q') ?? '', contents, workloads))
+      return json(search(wanted, contents, workloads))
     },
     event(query) {
       const event = history.event(query.integer('id') ?? 0)

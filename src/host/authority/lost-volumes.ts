@@ -46,7 +46,10 @@ export async function volumesOnAgents(
 /** Waits for another scheduler to take over, because the leading one may have run on the lost host. */
 async function recordedVolumes(client: ClusterClient): Promise<ServiceVolumes[] | undefined> {
   const { frameworks } = (await client.master(GetFrameworks)).get_frameworks
-  if (!expectsScheduler(frameworks) && (await readWork(client, frameworks)).scheduler === 'none')
+  if (
+    !expectsScheduler(frameworks) &&
+    (await readWork(client, frameworks, { limit: 0 })).scheduler === 'none'
+  )
     return []
   return listServices(client)
     .then((services) => listServiceVolumes(client, services))

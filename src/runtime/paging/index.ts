@@ -77,8 +77,11 @@ export function noLists(): OpenLists {
   return { paged: new Map(), whole: new Slots(WHOLE_MAX) }
 }
 
-/** A placeholder for the array of these documents. */
-export function entries<T>(items: Iterable<T>, document: (item: T) => object): unknown {
+/**
+ * A placeholder for the array of these documents. An item without a document is left out, but counts
+ * towards the size of its page, which bounds the work for one.
+ */
+export function entries<T>(items: Iterable<T>, document: (item: T) => object | undefined): unknown {
   return new Entries([...items], document)
 }
 
@@ -236,12 +239,14 @@ function* partOf(
     let at = Math.min(skip, items.length)
     skip -= at
     for (; at < items.length && !full; at++) {
-      const piece = entryPiece(document(items[at]), format, maxPayload - FRAME_BYTES)
-      bytes += sizeOf(piece) + 1
+      const entry = document(items[at])
+      const piece =
+        entry === undefined ? entry : entryPiece(entry, format, maxPayload - FRAME_BYTES)
+      if (piece !== undefined) bytes += sizeOf(piece) + 1
       // Always at least one entry, so that pages make progress.
       full = taken > 0 && (taken >= sizeMax || bytes > bytesMax)
       if (full) break
-      pieces.push(piece)
+      if (piece !== undefined) pieces.push(piece)
       taken++
       yield
     }

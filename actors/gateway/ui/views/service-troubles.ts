@@ -60,7 +60,7 @@ function troubleReader(context: GatewayContext): () => readonly TroubledServices
   const read = async () => {
     isReading = true
     try {
-      const answer = await askScheduler(GetServices, {}, context).catch(ignoring())
+      const answer = await askScheduler(GetServices, { notable: true }, context).catch(ignoring())
       known = troubledAmong(answer?.get_services.services ?? [])
     } finally {
       isReading = false

@@ -55,11 +55,14 @@ export interface Workloads {
   readonly jobs: readonly JobState[]
 }
 
-/** All services and jobs. Rejects with CallRefused. */
-export async function listWorkloads({ context }: Pick<ViewSources, 'context'>): Promise<Workloads> {
+/** At least the services and jobs whose names contain the text. Rejects with CallRefused. */
+export async function listWorkloads(
+  { context }: Pick<ViewSources, 'context'>,
+  containing: string,
+): Promise<Workloads> {
   const [{ get_services }, { get_jobs }] = await Promise.all([
-    askScheduler(GetServices, {}, context),
-    askScheduler(GetJobs, {}, context),
+    askScheduler(GetServices, { containing }, context),
+    askScheduler(GetJobs, { containing }, context),
   ])
   return { services: get_services.services, jobs: get_jobs.jobs }
 }

@@ -76,12 +76,14 @@ export const jobCalls: Handlers<JobsState, Types> = {
       .sort((a, b) => (a.record < b.record ? -1 : 1))
     const describe = (workload: JobWorkload) =>
       jobState(state, workload, new RunDescriber(state.placement, frameworksSeenBy(caller)))
+    const isMeant = ({ document }: JobWorkload) =>
+      !selection.notable || ['failed', 'missed'].includes(document.runs.at(-1)?.state ?? '')
     const hosts = state.placement.failingHosts
       .list()
       .filter(({ role }) => mayUse(caller, `${role}/`))
     answer.listed({
       get_jobs: {
-        jobs: entries(select(all, selection), describe),
+        jobs: entries(select(all, selection).filter(isMeant), describe),
         total: all.length,
         ...(hosts.length > 0 && { failing_hosts: hosts }),
         ...defined({ caller: caller?.principal }),

@@ -4,6 +4,7 @@ import type { Failure } from '../../../../protocol/errors.ts'
 import type { ServiceState, workServiceCalls } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { defined } from '../../../../src/base/defined.ts'
+import { isNotable } from '../../../../src/health/service-state.ts'
 import { entries } from '../../../../src/runtime/paging/index.ts'
 import { isBackedUp } from '../../../../src/workloads/backup.ts'
 import { imagesOf, pullPolicyOf } from '../../../../src/workloads/images.ts'
@@ -67,7 +68,11 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
       const visible = visibleServices(state, caller)
       const describe = (each: ServiceWorkload) => {
         const entity_metrics = with_metrics && state.entityTotals.of(each, each.document.members)
-        return { ...stateOf(state, each, caller, true), ...(entity_metrics && { entity_metrics }) }
+        const own = {
+          ...stateOf(state, each, caller, true),
+          ...(entity_metrics && { entity_metrics }),
+        }
+        return !selection.notable || isNotable(own) ? own : undefined
       }
       const records = visible.map(({ document }) => document)
       answer.listed({

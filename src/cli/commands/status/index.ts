@@ -1,10 +1,10 @@
 /** `meseta status`: the cluster on one screen. */
 
-import { GetMaster, GetState, type MasterState } from '../../../../protocol/operator/index.ts'
-import type { Resource } from '../../../../protocol/v1/resources.ts'
-import { isTerminal } from '../../../../protocol/v1/status.ts'
+import { GetFrameworks, GetMaster } from '../../../../protocol/operator/index.ts'
 import { needsAttention } from '../../../../protocol/work/index.ts'
+import { reservingAgents } from '../../../cluster/agents.ts'
 import { type ClusterClient, connectCluster } from '../../../cluster/connection.ts'
+import { readSummary } from '../../../cluster/summary.ts'
 import { readWork, type Work } from '../../../cluster/work-health.ts'
 import { backupFacts } from '../../../health/backups.ts'
 import { judge, readFacts } from '../../../health/index.ts'
@@ -14,16 +14,13 @@ import {
   outputSettings,
   watchSettings,
 } from '../../../settings/shared-settings.ts'
-import { findOrphanedVolumes } from '../../../submit/unused-volumes.ts'
-import { amountsOf, number, sumAmounts } from '../../../terminal/amounts.ts'
+import { findOrphanedVolumes, hasIdleVolumes } from '../../../submit/unused-volumes.ts'
+import { number } from '../../../terminal/amounts.ts'
 import { printOrWatch, renderFacts, renderJson, renderTable } from '../../../terminal/listing.ts'
 import { oneLine } from '../../../terminal/plain-text.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { age } from '../../../terminal/times.ts'
 import { command } from '../../options/command.ts'
-
-/** Shown first, in this order; other names follow. */
-const usualNames = ['cpus', 'mem', 'disk', 'ports', 'gpus']
 
 export const statusCommand = command({
   name: 'status',
@@ -60,19 +57,22 @@ type Summary = Awaited<ReturnType<typeof summarise>>
 
 /** The output of `-o json`. */
 async function summarise(client: ClusterClient, cluster: string) {
-  const state = client.master(GetState)
-  const [{ get_master }, { get_state }, facts, work] = await Promise.all([
-    client.master(GetMaster),
-    state,
-    readFacts(client.master),
-    state.then(({ get_state }) => readWork(client, get_state.get_frameworks.frameworks)),
-  ])
+  const listed = client.master(GetFrameworks).then(({ get_frameworks }) => get_frameworks)
+  const [{ get_master }, totals, { frameworks, completed_frameworks }, agents, facts, work] =
+    await Promise.all([
+      client.master(GetMaster),
+      readSummary(client),
+      listed,
+      reservingAgents(client),
+      readFacts(client.master),
+      listed.then(({ frameworks }) => readWork(client, frameworks, { notable: true })),
+    ])
   const { master_info, elected_time } = get_master
-  const counts = countsOf(get_state)
+  // Only the list of all services tells which of these volumes belong to removed ones.
+  const all =
+    work.scheduler === 'up' && hasIdleVolumes(agents) && (await readWork(client, frameworks))
   const orphaned_volumes =
-    work.scheduler === 'up'
-      ? await findOrphanedVolumes(client, get_state.get_agents.agents, work.services)
-      : []
+    all && all.scheduler === 'up' ? await findOrphanedVolumes(client, agents, all.services) : []
   const health = judge({ ...facts, ...work, orphaned_volumes })
   const { healthy, problems, notices, logs, backups } = health
   const unreachable = facts.agents.agents.filter(({ state }) => state === 'unreachable').length
@@ -87,70 +87,37 @@ async function summarise(client: ClusterClient, cluster: string) {
       hostname: master_info?.hostname ?? '',
       ...(elected_time !== undefined && { elected_time }),
     },
-    ...counts,
-    ...(unreachable > 0 && { unreachable_agents: unreachable }),
-    scheduler: work.scheduler,
-    ...(work.scheduler === 'up' && workOf(work)),
-    ...(backups.length > 0 && { backups }),
-    resources: resourcesOf(get_state),
-  }
-}
-
-/** How many there are, and the names of those that need attention. */
-function workOf({ services, jobs, failing_hosts = [] }: Extract<Work, { scheduler: 'up' }>) {
-  const names = (list: ReadonlyArray<{ readonly name: string }>) => list.map(({ name }) => name)
-  return {
-    services: {
-      total: services.length,
-      incomplete: names(services.filter(lacksInstances)),
-    },
-    jobs: { total: jobs.length, failed: names(jobs.filter(({ last }) => needsAttention(last))) },
-    ...(failing_hosts.length > 0 && { failing_hosts }),
-  }
-}
-
-function countsOf({ get_agents, get_frameworks, get_tasks }: MasterState) {
-  const tasks: Record<string, number> = {}
-  const active = get_tasks.tasks.filter(({ state }) => !isTerminal(state))
-  for (const { state } of [...active, ...get_tasks.unreachable_tasks]) {
-    tasks[state] = (tasks[state] ?? 0) + 1
-  }
-  const { agents, recovered_agents } = get_agents
-  const { frameworks, completed_frameworks } = get_frameworks
-  return {
-    agents: {
-      active: agents.filter(({ active }) => active).length,
-      inactive: agents.filter(({ active }) => !active).length,
-      recovered: recovered_agents.length,
-    },
+    agents: totals.agents,
     frameworks: {
       connected: frameworks.filter(({ connected }) => connected).length,
       disconnected: frameworks.filter(({ connected }) => !connected).length,
       completed: completed_frameworks.length,
     },
-    tasks: {
-      ...tasks,
-      completed: get_tasks.completed_tasks.length + get_tasks.tasks.length - active.length,
-    },
+    tasks: totals.tasks,
+    ...(unreachable > 0 && { unreachable_agents: unreachable }),
+    scheduler: work.scheduler,
+    ...(work.scheduler === 'up' && workOf(work)),
+    ...(backups.length > 0 && { backups }),
+    resources: totals.resources,
   }
 }
 
-/** Totals over all agents, in units of the resource. */
-function resourcesOf({ get_agents: { agents } }: MasterState) {
-  const sum = (pick: (agent: (typeof agents)[number]) => readonly Resource[] | undefined) =>
-    sumAmounts(agents.map((agent) => amountsOf(pick(agent))))
-  const total = sum(({ total_resources }) => total_resources)
-  const used = sum(({ allocated_resources }) => allocated_resources)
-  const offered = sum(({ offered_resources }) => offered_resources)
-  const names = [...usualNames, ...[...total.keys()].filter((name) => !usualNames.includes(name))]
-  return names
-    .filter((name) => total.has(name))
-    .map((name) => ({
-      name,
-      total: (total.get(name) ?? 0) / 1000,
-      used: (used.get(name) ?? 0) / 1000,
-      offered: (offered.get(name) ?? 0) / 1000,
-    }))
+/** How many there are, and the names of those that need attention. */
+function workOf({
+  services,
+  jobs,
+  totals,
+  failing_hosts = [],
+}: Extract<Work, { scheduler: 'up' }>) {
+  const names = (list: ReadonlyArray<{ readonly name: string }>) => list.map(({ name }) => name)
+  return {
+    services: {
+      total: totals.services,
+      incomplete: names(services.filter(lacksInstances)),
+    },
+    jobs: { total: totals.jobs, failed: names(jobs.filter(({ last }) => needsAttention(last))) },
+    ...(failing_hosts.length > 0 && { failing_hosts }),
+  }
 }
 
 function render(summary: Summary, terminal: Terminal): string {
