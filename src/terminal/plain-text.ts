@@ -28,6 +28,8 @@ export function printable(text: string): string {
 
 /** The number of characters that the terminal shows. */
 export function widthOf(text: string): number {
+  // A large table has a hundred thousand such cells.
+  if (/^[ -~]*$/.test(text)) return text.length
   return [...escapeControls(text.replace(markedCodes, ''))].length
 }
 

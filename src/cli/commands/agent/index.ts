@@ -128,11 +128,11 @@ function drainFacts({ drain_info, estimated_drain_start_time }: AgentState) {
 }
 
 function listing({ color }: Terminal, rows: readonly Row[]): Listing<Row> {
-  const hasGpus = rows.some(({ total_resources }) => amountsOf(total_resources).has('gpus'))
+  const totals = new Map(rows.map((row) => [row, amountsOf(row.total_resources)]))
+  const allocated = new Map(rows.map((row) => [row, amountsOf(row.allocated_resources)]))
+  const hasGpus = totals.values().some((total) => total.has('gpus'))
   const used = (name: string) => (agent: Row) =>
-    agent.state
-      ? '-'
-      : share(amountsOf(agent.allocated_resources), amountsOf(agent.total_resources), name)
+    agent.state ? '-' : share(allocated.get(agent)!, totals.get(agent)!, name)
   return {
     empty: 'There are no agents. Start one with: meseta start agent',
     name: idOf,
