@@ -1,6 +1,9 @@
 /** Work on one service or job must not take longer with each further one in the cluster. */
+import Value from 'typebox/value'
 import { Followers } from '../../actors/scheduler/jobs/followers.ts'
+import simulatedAgents from '../../actors/simulated-agents/index.ts'
 import { CommandError } from '../../src/base/command-error.ts'
+import { readList } from '../../src/base/paging.ts'
 import { resolveWorkload } from '../../src/submit/names.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'
@@ -62,6 +65,52 @@ test('a list has only the selected services or jobs, and counts all', async () =
     assert.equal(await listed({ containing: 'sHop' }), [['b', 'shop'], 3])
     assert.equal(await listed({ containing: 'shop', limit: 1 }), [['b'], 3])
   }
+  await w.stop()
+})
+
+test('the notable services and jobs are those that may need attention, on any page', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const well = { command: 'sleep 1000' }
+  const job = { fine: { command: 'true' }, idle: well, wrong: { command: 'exit 1' } }
+  await w.apply({ service: { a: well, b: { ...well, cpus: 1000 }, c: well }, job })
+  for (const name of ['fine', 'wrong']) await w.call({ type: 'START_JOB', start_job: { name } })
+  for (const name of ['a', 'c']) await w.reaches(name, 'running')
+  const jobs = async (fields: object) => (await w.call({ type: 'GET_JOBS', ...fields })).get_jobs
+  await w.until(async () => (await jobs({})).jobs.every((each) => !each.running && !each.waiting))
+  const { jobs: failed, total } = await jobs({ notable: true })
+  assert.equal([failed.map(({ name }) => name), total], [['wrong'], 3])
+  const { get_services } = await readList((paging) =>
+    w.call({ type: 'GET_SERVICES', notable: true, ...paging, page_size: 1 }),
+  )
+  assert.equal([get_services.services.map(({ name }) => name), get_services.total], [['b'], 3])
+  for (const name of ['a', 'c']) await w.call({ type: 'REMOVE_SERVICE', remove_service: { name } })
+  await w.removeJobs()
+  await w.stop()
+})
+
+test('a large cluster rests while a job waits at its limit, and starts it when that is raised', async () => {
+  const w = await WorkWorld.start({ agents: 0 })
+  const options = Value.Default(simulatedAgents.options, { count: 101 })
+  const context = { ports: w.world.ports('fleet'), cluster: 'meseta', node: 'fleet' }
+  await w.world.start('fleet', { children: await simulatedAgents.children(options, context) })
+  const master = (call: object) => w.request('meseta.master.call', call)
+  const metric = async (wanted: string) =>
+    (await master({ type: 'GET_METRICS' })).get_metrics.metrics.find(({ name }) => name === wanted)
+      ?.value
+  const limit = (value: number) => {
+    const quota_configs = [{ role: 'lab', limits: { cpus: { value } } }]
+    return master({ type: 'UPDATE_QUOTA', update_quota: { quota_configs } })
+  }
+  await w.until(async () => (await metric('master/slaves_active')) === 101)
+  await limit(0)
+  await w.apply({ job: { 'lab/sum': { command: 'sleep 0' } } })
+  await w.call({ type: 'START_JOB', start_job: { name: 'lab/sum' } })
+  await w.world.advance(3000)
+  const offers = await metric('master/offers_made')
+  await w.world.advance(15_000)
+  assert.is(await metric('master/offers_made'), offers)
+  await limit(1)
+  await w.until(async () => (await metric('master/tasks_finished')) === 1, 3000)
   await w.stop()
 })
 

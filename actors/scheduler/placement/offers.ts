@@ -55,6 +55,11 @@ import type { Waiter } from './waiter.ts'
 /** The master does not repeat a declined offer for this long, unless the role is revived. */
 const REFUSE_SECONDS = 5
 /**
+ * The same in a large cluster for an offer without cpus or memory, on which no task can start. A role
+ * at its limit gets one from every agent. A refusal does not hold back an offer that has more.
+ */
+const REFUSE_USELESS_SECONDS = 45
+/**
  * A revival makes the master offer the free room of all agents again. So the revivals that only
  * save time are made only in clusters of up to this many agents.
  */
@@ -145,7 +150,8 @@ export function launchAll(
     return 0
   }
   const others = [...parts.keys()].filter((offer) => !isCollected(decision, offer))
-  driver.decline(others.flatMap(take), { refuse_seconds: REFUSE_SECONDS })
+  for (const [refuse_seconds, own] of Map.groupBy(others, (offer) => refusalOf(state, offer)))
+    driver.decline(own.flatMap(take), { refuse_seconds })
   const declined = Map.groupBy(
     decision.claims.length > 0 ? others : [],
     ({ agent_id }) => agent_id.value,
@@ -191,6 +197,12 @@ function noteLaunches(
     wait.servedMs = nowMs
     for (const level of levelsOf(role)) state.servedMs.set(level, nowMs)
   }
+}
+
+/** For how many seconds to decline an offer. */
+function refusalOf({ agents }: PlacementState, { resources = [] }: Offer): number {
+  const isUseful = ['cpus', 'mem'].every((needed) => resources.some(({ name }) => name === needed))
+  return isUseful || agents.size <= QUICK_AGENTS_MAX ? REFUSE_SECONDS : REFUSE_USELESS_SECONDS
 }
 
 /**
