@@ -1,7 +1,8 @@
 /**
  * The scheduler's records: one variable of a replicated state for each service and job, and more for
- * a large one (store-parts.ts). Changes are written before they take effect. Those that come during
- * a write go into the next one.
+ * a large one (store-parts.ts). Changes are written before they take effect. A write begins after
+ * the turn, so all that a turn does to one record is atomic, and costs one write. Changes that come
+ * during a write go into the next one.
  *
  * If a write fails, the scheduler ends: another one may lead by now, and nobody knows whether the
  * change is stored. The next leader reads everything again.
@@ -84,8 +85,8 @@ export class RecordStore {
   #writes = 0
   /** Number of records whose parts are being written. */
   #inParts = 0
-  /** The variables whose writes wait for the end of `together`. */
-  #deferred: Variable[] | undefined
+  /** The variables whose writes begin after this turn. */
+  readonly #due: Variable[] = []
 
   constructor(cx: Context, state: Pid, loaded: readonly StoredRecord[]) {
     this.#cx = cx
@@ -121,16 +122,6 @@ export class RecordStore {
     this.#change(name, undefined, then)
   }
 
-  /** All that `change` does to one record goes into the same write. */
-  together(change: () => void): void {
-    if (this.#deferred !== undefined) return void change()
-    const deferred: Variable[] = []
-    this.#deferred = deferred
-    change()
-    this.#deferred = undefined
-    for (const variable of deferred) this.#write(variable)
-  }
-
   /** Calls `then` when all changes so far are written. */
   whenWritten(name: string, then: () => void): void {
     const variable = this.#variables.get(name)
@@ -143,15 +134,19 @@ export class RecordStore {
     this.#variables.set(name, variable)
     variable.document = document
     variable.waiting.push(then ?? (() => {}))
-    if (variable.isWriting) return
+    if (!variable.isWriting) this.#writeSoon(variable)
+  }
+
+  #writeSoon(variable: Variable): void {
     variable.isWriting = true
-    if (this.#deferred === undefined) this.#write(variable)
-    else this.#deferred.push(variable)
+    if (this.#due.push(variable) > 1) return
+    this.#cx.after('write records', 0, () => {
+      for (const each of this.#due.splice(0)) this.#write(each)
+    })
   }
 
   #write(variable: Variable): void {
     const { name, loadedHead } = variable
-    variable.isWriting = true
     if (loadedHead !== undefined) {
       // This fails if the last leader has written since the load, and stops it from doing so later.
       // Only then are the spare variables known to be free.
@@ -166,7 +161,7 @@ export class RecordStore {
       expungeAll(this.#cx, this.#state, garbage)
       for (const then of callbacks) then()
       if (variable.isWriting) return
-      if (variable.waiting.length > 0) this.#write(variable)
+      if (variable.waiting.length > 0) this.#writeSoon(variable)
       else if (variable.document === undefined) this.#variables.delete(name)
     }
     this.#writeParts(parts, () => this.#set(variable, value, done))

@@ -70,12 +70,10 @@ export const removalCalls: Handlers<
 /** Removes the jobs whose owners have released their runs, or are gone. */
 function removeUnneededSoon(state: SchedulerState): void {
   const removal = { whenRecorded: (then: () => void) => then(), done() {} }
-  state.cx.after('remove unneeded jobs', 0, () =>
-    state.records.together(() => {
-      for (const workload of state.jobs.submissions.unneeded().slice(0, EXPIRED_MAX))
-        removeWorkload(state, workload, removal, 'its owner was gone')
-    }),
-  )
+  state.cx.after('remove unneeded jobs', 0, () => {
+    for (const workload of state.jobs.submissions.unneeded().slice(0, EXPIRED_MAX))
+      removeWorkload(state, workload, removal, 'its owner was gone')
+  })
 }
 
 /** From now on, removes what has expired: keys, the jobs of owners, and one-off jobs after their team's `job_ttl`. */

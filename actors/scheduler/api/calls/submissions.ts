@@ -83,7 +83,7 @@ export function submitRun(
   caller: Caller | undefined,
   apply: () => Result<Applied, Failure>,
 ): void {
-  const { submissions, records, restoredMs = 0 } = state
+  const { submissions, restoredMs = 0 } = state
   const { name, key, owner, after, since = Number.POSITIVE_INFINITY } = request
   const problem = problemOf(request)
   if (problem !== undefined) return void answer.refused(invalid(problem))
@@ -103,24 +103,22 @@ export function submitRun(
   }
   const refusal = refusalOfRun(name, jobOf(state, name)?.document, after)
   if (refusal !== undefined) return void answer.refused(refusal)
-  // One write, or a failover could leave the document without its run.
-  records.together(() => {
-    const applied = apply()
-    if (!applied.ok) return void answer.refused(applied.error)
-    const workload = jobOf(state, name) as JobWorkload
-    const env = { ...traceVariables(request), ...request.env }
-    const one_off = !request.from_file && owner === undefined
-    const options = { env, one_off, ...defined({ after, cause: owner && causeOf(owner) }) }
-    const run = startRun(state, workload, options, caller)
-    if (key !== undefined) run.keyed = keyedOf(state, request, key)
-    submissions.add(workload, run)
-    if (owner !== undefined) submissions.heard(topicOf(role, owner))
-    const submission = describe(state, workload.document, run)
-    const { changes, warnings } = applied.value
-    answer.save(workload, () => ({
-      submit_run: { submission, is_repeated: false, changes, warnings },
-    }))
-  })
+  // In one turn, or a failover could leave the document without its run.
+  const applied = apply()
+  if (!applied.ok) return void answer.refused(applied.error)
+  const workload = jobOf(state, name) as JobWorkload
+  const env = { ...traceVariables(request), ...request.env }
+  const one_off = !request.from_file && owner === undefined
+  const options = { env, one_off, ...defined({ after, cause: owner && causeOf(owner) }) }
+  const run = startRun(state, workload, options, caller)
+  if (key !== undefined) run.keyed = keyedOf(state, request, key)
+  submissions.add(workload, run)
+  if (owner !== undefined) submissions.heard(topicOf(role, owner))
+  const submission = describe(state, workload.document, run)
+  const { changes, warnings } = applied.value
+  answer.save(workload, () => ({
+    submit_run: { submission, is_repeated: false, changes, warnings },
+  }))
 }
 
 export function releaseRuns(
@@ -128,13 +126,11 @@ export function releaseRuns(
   { name, keys }: { readonly name: string; readonly keys: readonly string[] },
   answer: Answer,
 ): void {
-  const { submissions, records } = state
+  const { submissions } = state
   const hashes = keys.map((key) => hashOfKey(scopeOf(name), key))
   if (submissions.size >= KEYS_MAX && !hashes.every((hash) => submissions.knows(hash)))
     return void answer.refused(noRoomForKeys())
-  records.together(() => {
-    for (const key of keys) submissions.release(scopeOf(name), key)
-  })
+  for (const key of keys) submissions.release(scopeOf(name), key)
   for (const hash of hashes)
     (submissions.listed(hash)?.workload as JobWorkload | undefined)?.wakeChildren()
   whenStored(state, hashes, () => answer.done())
