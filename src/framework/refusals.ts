@@ -1,5 +1,7 @@
 /** Finds the launches of an ACCEPT that cannot be sent: wrong ones, and those that do not fit into a message. */
+
 import { decode, encode } from '../../protocol/codec.ts'
+import { isObject } from '../../protocol/is-object.ts'
 import { fieldOf, type Launch, launchesIn, launchProblem } from '../../protocol/launches.ts'
 import type { CallOf } from '../../protocol/scheduler.ts'
 import { clipped } from '../../protocol/sizes.ts'
@@ -47,24 +49,28 @@ export function mistakeIn({ accept }: Accept, launch: Launch): string | undefine
 /** The agent would report only the exit status 126. */
 function lengthProblem(task: unknown): string | undefined {
   const command = fieldOf(task, 'command') ?? fieldOf(task, 'executor', 'command')
-  for (const [what, text] of partsOf(command)) {
-    const bytes = typeof text === 'string' ? Buffer.byteLength(text) : 0
-    if (bytes > PART_BYTES_MAX)
-      return `${what} has ${bytes} bytes, but Linux allows ${PART_BYTES_MAX}. Pass a file in uris, or an input to an executor`
+  const listOf = (list: unknown): unknown[] => (Array.isArray(list) ? list : [])
+  let problem = excessOfPart('the command', fieldOf(command, 'value'))
+  for (const word of listOf(fieldOf(command, 'arguments')))
+    problem ??= excessOfPart('an argument', word)
+  for (const variable of listOf(fieldOf(command, 'environment', 'variables'))) {
+    const { name, value } = isObject(variable) ? variable : {}
+    if (typeof name !== 'string' || typeof value !== 'string') continue
+    if (mayExceed(name.length + 1 + value.length))
+      problem ??= excessOfPart(`the variable ${name}`, `${name}=${value}`)
   }
-  return undefined
+  return problem
 }
 
-function* partsOf(command: unknown): Generator<[what: string, text: unknown]> {
-  yield ['the command', fieldOf(command, 'value')]
-  const words = fieldOf(command, 'arguments')
-  if (Array.isArray(words)) for (const word of words) yield ['an argument', word]
-  const variables = fieldOf(command, 'environment', 'variables')
-  for (const each of Array.isArray(variables) ? variables : []) {
-    const [name, value] = [fieldOf(each, 'name'), fieldOf(each, 'value')]
-    if (typeof name === 'string' && typeof value === 'string')
-      yield [`the variable ${name}`, `${name}=${value}`]
-  }
+/** A UTF-16 code unit takes at most three bytes, so most texts need not be measured. */
+function mayExceed(length: number): boolean {
+  return 3 * length > PART_BYTES_MAX
+}
+
+function excessOfPart(what: string, text: unknown): string | undefined {
+  const bytes = typeof text === 'string' && mayExceed(text.length) ? Buffer.byteLength(text) : 0
+  if (bytes <= PART_BYTES_MAX) return undefined
+  return `${what} has ${bytes} bytes, but Linux allows ${PART_BYTES_MAX}. Pass a file in uris, or an input to an executor`
 }
 
 /** Why the master would drop a call with this launch. */

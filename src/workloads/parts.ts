@@ -15,7 +15,10 @@ export interface Part {
 }
 
 /** In the order in which they start, except that the executor holds back those with `after_main`. */
-export function partsOf({ init = {}, sidecar = {} }: WithParts): Part[] {
+export function partsOf(instance: WithParts): Part[] {
+  // This runs many times for every launch.
+  if ((instance.init ?? instance.sidecar) === undefined) return []
+  const { init = {}, sidecar = {} } = instance
   const sidecars = (isEarly: boolean) =>
     Object.entries(sidecar)
       .filter(([, { before_init = false }]) => before_init === isEarly)

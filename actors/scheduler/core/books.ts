@@ -11,12 +11,7 @@
  * storage, and the third is borrowed. `byAgent` has 2 cpus for a. `byWorkload` has the first two
  * tasks, 4 cpus together. The third task is in no sum.
  */
-import {
-  AMOUNT_NAMES,
-  type Amounts,
-  noAmounts,
-  toAmounts,
-} from '../../../src/workloads/fit/amounts.ts'
+import { type Amounts, noAmounts, toAmounts } from '../../../src/workloads/fit/amounts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { rolesOfName, topRoleOf, type WorkloadRoles } from './roles.ts'
@@ -138,6 +133,13 @@ function leaveIn<Key>(all: Map<Key, Usage>, key: Key, booked: BookedTask): void 
  * compare as unequal.
  */
 function change(sum: Amounts, size: Amounts, sign: 1 | -1): void {
-  for (const name of AMOUNT_NAMES)
-    sum[name] = Math.round((sum[name] + sign * size[name]) * 1000) / 1000
+  // A loop over the names is several times slower, and each task is in five sums.
+  sum.cpus = rounded(sum.cpus + sign * size.cpus)
+  sum.mem = rounded(sum.mem + sign * size.mem)
+  sum.disk = rounded(sum.disk + sign * size.disk)
+  sum.gpus = rounded(sum.gpus + sign * size.gpus)
+}
+
+function rounded(amount: number): number {
+  return Math.round(amount * 1000) / 1000
 }

@@ -16,6 +16,7 @@ import { teamOfName } from '../../../../src/security/acl/team-shares.ts'
 import { networkOf } from '../../../../src/workloads/network.ts'
 import { policyOf, policyPortsOf } from '../../../../src/workloads/network-policy.ts'
 import { tasksOf } from '../../../../src/workloads/parts.ts'
+import type { Template } from '../../../../src/workloads/spec.ts'
 import { ownStorage, usesStorage } from '../../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../../core/groups.ts'
 import { labelsOf } from '../../core/labels.ts'
@@ -45,6 +46,7 @@ export class Launcher {
   readonly #peers = new Map<TaskGroup, ReturnType<NonNullable<TaskGroup['newPeers']>> | undefined>()
   /** By group: the indexes that have a live task, and so must not get a second one. */
   readonly #taken = new Map<TaskGroup, Set<number>>()
+  readonly #templateBytes = new Map<Template, number>()
 
   constructor(state: PlacementState, nowMs: number) {
     this.#state = state
@@ -125,7 +127,11 @@ export class Launcher {
     const template = group.template(pendingTask.version)
     const peers = group.newPeers ? Math.min(group.members.length + index, PEERS_MAX) : 0
     const added = this.#state.hooks.reduce((sum, hook) => sum + (hook.bytesOf?.(launch) ?? 0), 0)
-    return (added + peers * PEER_BYTES) * tasksOf(template).length + JSON.stringify(template).length
+    const own = this.#templateBytes.getOrInsertComputed(
+      template,
+      () => JSON.stringify(template).length,
+    )
+    return (added + peers * PEER_BYTES) * tasksOf(template).length + own
   }
 
   /**
@@ -167,13 +173,12 @@ export class Launcher {
     if (!this.#peers.has(group)) this.#peers.set(group, group.newPeers?.())
     const variables = Object.assign(this.#peers.get(group)?.(task) ?? {}, peers)
     const { labels = [] } = labelsOf(group, pendingTask, state.restoredMs)
-    const main = { group: this.#withDraining(group), pendingTask, taskId, placed, template }
     const policy = this.#policyOf(group, task)
-    const operation = launchOf({ ...main, policy, task: template }, variables, (info) => {
-      let whole: TaskInfo = {
-        ...info,
-        labels: { labels: [...labels, ...(info.labels?.labels ?? [])] },
-      }
+    const draining = this.#withDraining(group)
+    const main = { group: draining, pendingTask, taskId, placed, template, policy, task: template }
+    const operation = launchOf(main, variables, (info) => {
+      info.labels = { labels: [...labels, ...(info.labels?.labels ?? [])] }
+      let whole: TaskInfo = info
       for (const hook of state.hooks) whole = hook.addTo(whole, group, task)
       return whole
     })
@@ -212,8 +217,9 @@ export class Launcher {
    */
   #withDraining(group: TaskGroup): TaskGroup {
     const members = this.#state.data.colocations.get(group.record)?.members ?? []
+    if (!members.some(({ template }) => usesStorage(template))) return group
     const { drainDelay: _, ...rest } = group
-    return members.some(({ template }) => usesStorage(template)) ? rest : group
+    return rest
   }
 }
 

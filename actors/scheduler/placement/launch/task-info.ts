@@ -200,10 +200,11 @@ function withNodeCommand(placed: PlacedTask): TaskDocument {
  * hosts see them.
  */
 function ownVariables({ task, template, placed }: PlacedTask): Record<string, string> {
-  const own = { ...template, ...task }
-  const amounts = (['cpus', 'mem', 'disk', 'gpus'] as const).map((name) => [
-    `MESETA_${name.toUpperCase()}`,
-    String(own[name] ?? 0),
-  ])
-  return { ...Object.fromEntries(amounts), ...hostPortVariables('MESETA_HOST', placed) }
+  return {
+    MESETA_CPUS: String(task.cpus ?? template.cpus ?? 0),
+    MESETA_MEM: String(task.mem ?? template.mem ?? 0),
+    MESETA_DISK: String(task.disk ?? template.disk ?? 0),
+    MESETA_GPUS: String(template.gpus ?? 0),
+    ...hostPortVariables('MESETA_HOST', placed),
+  }
 }
