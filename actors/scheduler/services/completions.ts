@@ -109,6 +109,7 @@ export function failuresAmong(all: ReadonlyMap<number, Completion>) {
  * version may stand in for an instance that has failed.
  */
 export function completedInstances(service: Service): Map<number, Completion> {
+  if (service.completed === undefined) return new Map()
   const isPaused = service.update?.paused !== undefined
   const ofUpdate = [...(isPaused ? completedIn(service, service.target) : [])].filter(
     ([index, { failure }]) =>

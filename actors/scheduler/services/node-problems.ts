@@ -45,8 +45,9 @@ export function watchNodeProblems(state: ServicesState): void {
 }
 
 /** The totals over all instances. Undefined if there are no problems. */
-export function problemsOf(state: ServicesState, { members }: Service): NodeProblems | undefined {
-  const reports = members.flatMap((task) => state.nodeProblems.get(task) ?? [])
+export function problemsOf(state: ServicesState, service: Service): NodeProblems | undefined {
+  const reports = reportsOf(state, service)
+  if (reports.length === 0) return undefined
   const totals: NodeProblems = {}
   for (const code of nodeProblemCodes) {
     const values = reports.map((report) => report[code] ?? 0)
@@ -60,15 +61,20 @@ export function problemsOf(state: ServicesState, { members }: Service): NodeProb
 /** By label. Each instance reports the total of the service, so the highest is the latest. */
 export function discardedMessagesOf(
   state: ServicesState,
-  { members }: Service,
+  service: Service,
 ): Record<string, number> | undefined {
   const totals = new Map<string, number>()
-  for (const task of members)
-    for (const [key, count] of Object.entries(state.nodeProblems.get(task) ?? {})) {
+  for (const report of reportsOf(state, service))
+    for (const [key, count] of Object.entries(report)) {
       const label = labelOfDiscarded(key)
       if (label !== undefined) totals.set(label, Math.max(count, totals.get(label) ?? 0))
     }
   return totals.size > 0 ? Object.fromEntries(totals) : undefined
+}
+
+function reportsOf({ nodeProblems }: ServicesState, service: Service): NodeProblems[] {
+  if (service.state_holders === undefined) return []
+  return service.members.flatMap((task) => nodeProblems.get(task) ?? [])
 }
 
 /** The last report stays while the agent does not answer. */
