@@ -7,7 +7,7 @@
  *
  * The time is that until the last good element has finished. The bad ones then still wait for their
  * retries; memory and bytes are measured when those have failed, too. With BASELINE, the
- * `dist/src/cli/main.js` of another release, that release runs the larger array too.
+ * `dist/src/cli/main.js` of another release, that release runs the same array instead of the smaller one.
  */
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -17,7 +17,7 @@ import { ApplyWork, GetRun, type RunState, StartJob } from '../protocol/work/ind
 import type { ClusterClient } from '../src/cluster/connection.ts'
 import { callScheduler } from '../src/submit/client.ts'
 import { fileToSend, sendFile } from '../src/submit/sending.ts'
-import { baselineCells, baselineHead, besideBaseline } from './support/baseline.ts'
+import { besideBaseline } from './support/baseline.ts'
 import {
   agentsAdded,
   type BenchNode,
@@ -133,21 +133,20 @@ async function runWith(client: ClusterClient, condition: (run: RunState) => bool
   }
 }
 
-const small = await measure(Math.ceil(largest / 10))
 const { own: large, baseline } = await besideBaseline(Number(flags.repeats), (program) =>
   measure(largest, program),
 )
+const reference = baseline ?? (await measure(Math.ceil(largest / 10)))
 if (json)
   process.stdout.write(
-    `${JSON.stringify({ benchmark: 'arrays', runs: [small, large], baseline }, null, 2)}\n`,
+    `${JSON.stringify({ benchmark: 'arrays', runs: [reference, large] }, null, 2)}\n`,
   )
 else {
   const head = [
     'elements',
-    String(small.elements),
+    baseline ? 'BASELINE' : String(reference.elements),
     String(large.elements),
     'factor',
-    ...baselineHead,
   ]
   const table = new Table({ head, style: { head: [], border: [] } })
   const rows = {
@@ -159,9 +158,8 @@ else {
     writtenMiB: 'scheduler MiB written to disk',
   }
   for (const [key, title] of Object.entries(rows) as Array<[keyof Figures, string]>) {
-    const figures = [small[key], large[key], large[key] / small[key]]
-    const cells = figures.map((each) => String(Number(each.toFixed(1))))
-    table.push([title, ...cells, ...baselineCells(large[key], baseline?.[key])])
+    const figures = [reference[key], large[key]].map((each) => String(Number(each.toFixed(1))))
+    table.push([title, ...figures, (large[key] / reference[key]).toFixed(2)])
   }
   process.stdout.write(`${table}\n`)
 }
