@@ -391,9 +391,7 @@ const knownBytes = new WeakMap<object, number>()
 
 function bytesOf(value: object | undefined): number {
   if (value === undefined) return 0
-  const bytes = knownBytes.get(value) ?? JSON.stringify(value).length
-  knownBytes.set(value, bytes)
-  return bytes
+  return knownBytes.getOrInsertComputed(value, () => JSON.stringify(value).length)
 }
 
 function sum<T>(all: Iterable<T>, amountOf: (each: T) => number): number {

@@ -72,12 +72,12 @@ export class Books {
     const [size, shareRole] = [toAmounts(template), topRoleOf(main)]
     const booked = { workload, task, size, topRole, shareRole, serial: ++this.serial }
     this.#tasks.set(task.task_id, booked)
-    enter(usageIn(this.byWorkload, workload), booked)
-    enter(usageIn(this.byShareRole, shareRole), booked)
+    enter(this.byWorkload.getOrInsertComputed(workload, newUsage), booked)
+    enter(this.byShareRole.getOrInsertComputed(shareRole, newUsage), booked)
     if (!takesSharedRoom(task, template)) return
     enter(this.all, booked)
-    enter(usageIn(this.byAgent, task.agent_id), booked)
-    enter(usageIn(this.byTopRole, topRole), booked)
+    enter(this.byAgent.getOrInsertComputed(task.agent_id, newUsage), booked)
+    enter(this.byTopRole.getOrInsertComputed(topRole, newUsage), booked)
   }
 
   remove(taskId: string): void {
@@ -102,12 +102,6 @@ export function takesSharedRoom({ borrowed }: TaskRecord, template: Template): b
 
 function newUsage(): Usage {
   return { used: noAmounts(), tasks: new Set() }
-}
-
-function usageIn<Key>(all: Map<Key, Usage>, key: Key): Usage {
-  const usage = all.get(key) ?? newUsage()
-  all.set(key, usage)
-  return usage
 }
 
 function enter({ used, tasks }: Usage, booked: BookedTask): void {

@@ -90,14 +90,14 @@ export class Parts {
     for (const part of loaded.toSorted((a, b) => b.commit - a.commit)) {
       const { name, version, set, key, writer } = part
       const confirmed = commits[writer] ?? 0
-      const slots = entryOf(this.#sets, set).get(key)
+      const all = this.#sets.getOrInsertComputed(set, () => new Map())
+      const slots = all.get(key)
       if (part.commit > confirmed || slots?.spare !== undefined)
         this.#garbage.push({ name, version })
-      else if (slots !== undefined)
-        entryOf(this.#sets, set).set(key, { ...slots, spare: { name, version } })
+      else if (slots !== undefined) all.set(key, { ...slots, spare: { name, version } })
       else {
-        entryOf(this.#sets, set).set(key, { current: { name, version }, spare: undefined })
-        entryOf(this.#loaded, set).set(key, part.content)
+        all.set(key, { current: { name, version }, spare: undefined })
+        this.#loaded.getOrInsertComputed(set, () => new Map()).set(key, part.content)
         this.#commits[writer] = confirmed
       }
     }
@@ -120,9 +120,10 @@ export class Parts {
     const parts: Array<readonly [VariableVersion, Uint8Array]> = []
     for (const [set, changed] of sets) {
       for (const [key, content] of changed) {
-        const before = entryOf(this.#sets, set).get(key)
+        const all = this.#sets.getOrInsertComputed(set, () => new Map())
+        const before = all.get(key)
         const current = before?.spare ?? { name: partPrefix + newId(), version: '' }
-        entryOf(this.#sets, set).set(key, { current, spare: before?.current })
+        all.set(key, { current, spare: before?.current })
         const part: StoredPart = { record, set, key, content, writer, commit }
         parts.push([current, pack(part)])
       }
@@ -140,10 +141,4 @@ export class Parts {
     }
     return { parts, head: sets.size > 0 ? { ...head, commits: this.#commits } : head, garbage }
   }
-}
-
-function entryOf<T>(sets: Map<string, Map<number, T>>, set: string): Map<number, T> {
-  const entry = sets.get(set) ?? new Map()
-  sets.set(set, entry)
-  return entry
 }

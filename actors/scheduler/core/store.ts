@@ -130,8 +130,7 @@ export class RecordStore {
   }
 
   #change(name: string, document: object | undefined, then: (() => void) | undefined): void {
-    const variable = this.#variables.get(name) ?? newVariable(name)
-    this.#variables.set(name, variable)
+    const variable = this.#variables.getOrInsertComputed(name, () => newVariable(name))
     variable.document = document
     variable.waiting.push(then ?? (() => {}))
     if (!variable.isWriting) this.#writeSoon(variable)

@@ -39,8 +39,7 @@ export function usersOfStorage(
   for (const workload of workloads.values()) {
     for (const template of workload.templates(which)) {
       for (const [name] of storageOf(workload.document.name, template)) {
-        const known = users.get(name) ?? []
-        users.set(name, known)
+        const known = users.getOrInsert(name, [])
         if (known.at(-1) !== workload) known.push(workload)
       }
     }

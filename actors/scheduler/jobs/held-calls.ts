@@ -25,8 +25,7 @@ export class HeldCalls {
   hold(topic: string, waitMs: number, call: HeldCall): void {
     if (waitMs === 0 || call.hasNews()) return void call.answer()
     const id = `held call ${++this.#serial}`
-    const calls = this.#calls.get(topic) ?? new Map<string, HeldCall>()
-    this.#calls.set(topic, calls.set(id, call))
+    this.#calls.getOrInsertComputed(topic, () => new Map()).set(id, call)
     this.#cx.after(id, waitMs, () => this.#answer(topic, id))
     this.#topics.set(id, topic)
     const [[oldest, itsTopic] = [id, topic]] = this.#topics

@@ -283,8 +283,7 @@ export class Submissions {
   }
 
   #announce(topic: string, hash: string): void {
-    const owned = this.#owners.get(topic) ?? { serials: new Map() }
-    this.#owners.set(topic, owned)
+    const owned = this.#owners.getOrInsertComputed(topic, () => ({ serials: new Map() }))
     owned.serials.delete(hash)
     owned.serials.set(hash, ++this.#serial)
     // The news of one turn share an answer.

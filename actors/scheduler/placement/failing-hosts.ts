@@ -82,8 +82,7 @@ export class FailingHosts {
 
   /** Call this when a task of a job has failed. The agent's streak begins, or grows by one. */
   failed(role: string, run: RunKey, task: TaskRecord, reason: string, nowMs: number): void {
-    const streaks = this.#streaks.get(role) ?? new Map<string, Streak>()
-    this.#streaks.set(role, streaks)
+    const streaks = this.#streaks.getOrInsertComputed(role, () => new Map<string, Streak>())
     const { agent_id, host, launched_ms } = task
     const before = streaks.get(agent_id)
     for (const other of streaks.values())

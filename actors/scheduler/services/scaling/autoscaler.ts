@@ -61,8 +61,7 @@ function scale(
   // It was removed or changed while the agents were asked.
   if (state.workloads.get(workload.record) !== workload || !followsLoad(workload)) return
   const { document: service } = workload
-  const own = estimates.get(workload.record) ?? []
-  estimates.set(workload.record, own)
+  const own = estimates.getOrInsert(workload.record, [])
   const known = service.members.flatMap((task) =>
     task.ending === true ? [] : (usages.get(task.task_id) ?? []),
   )
