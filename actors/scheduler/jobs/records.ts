@@ -3,7 +3,6 @@
  * is in parts (store-parts.ts): the elements of arrays, in pages; the documents of runs, if the job
  * has another one; and long variables. So a task causes writes of the same size in any array.
  */
-import { pack } from '../../../protocol/codec.ts'
 import type { JobDocument } from '../../../src/workloads/spec.ts'
 import type { StoredRecord } from '../core/store.ts'
 import { Parts, type SplitDocument, type Splittable, split } from '../core/store-parts.ts'
@@ -50,8 +49,8 @@ export function jobFrom({ document: head, parts = new Parts() }: StoredRecord): 
 class Layout {
   /** The set of each stored document. */
   #documents = new Map<JobDocument, string>()
-  /** For each run that has been written: its live tasks by page, encoded. */
-  readonly #written = new WeakMap<Run, ReadonlyMap<number, Uint8Array>>()
+  /** For each run that has been written: copies of its live tasks, by page. */
+  readonly #written = new WeakMap<Run, Map<number, readonly TaskRecord[]>>()
 
   attach(job: Job): Job & Splittable {
     const layout = this
@@ -80,7 +79,7 @@ class Layout {
         pages.flatMap(({ tasks }) => tasks),
       ),
     }
-    this.#written.set(run, encodedMembers(run.paged ? run.members : []))
+    this.#written.set(run, membersByPage(run.paged ? run.members.map(copyOf) : []))
     return run
   }
 
@@ -131,18 +130,21 @@ class Layout {
   }
 
   #changedPages(run: Run): Map<number, object> {
-    const before = this.#written.get(run) ?? new Map<number, Uint8Array>()
+    const written = this.#written.getOrInsertComputed(run, () => new Map())
     const indices = run.elements.takeChanged()
-    // Launches and statuses change the live tasks without telling the job.
-    const now = encodedMembers(run.paged ? run.members : [])
-    this.#written.set(run, now)
     if (!run.paged) return new Map()
     const keys = new Set([...indices].map(pageNumber))
-    for (const key of [...before.keys(), ...now.keys()]) {
-      const [a, b] = [before.get(key), now.get(key)]
-      if (a === undefined || b === undefined || Buffer.compare(a, b) !== 0) keys.add(key)
+    // Launches and statuses change the live tasks without telling the job.
+    const members = membersByPage(run.members)
+    for (const key of new Set([...written.keys(), ...members.keys()])) {
+      const before: readonly TaskRecord[] = written.get(key) ?? []
+      const now = members.get(key) ?? []
+      if (before.length === now.length && now.every((task, at) => isCopyOf(task, before[at]!)))
+        continue
+      keys.add(key)
+      if (now.length > 0) written.set(key, now.map(copyOf))
+      else written.delete(key)
     }
-    const members = keys.size > 0 ? membersByPage(run.members) : new Map()
     const pageAt = (key: number): Page => {
       const tasks: Element[] = []
       for (let index = key * PAGE_SIZE; index < (key + 1) * PAGE_SIZE; index++) {
@@ -168,6 +170,14 @@ function membersByPage(members: readonly TaskRecord[]): Map<number, TaskRecord[]
   return Map.groupBy(members, ({ index }) => pageNumber(index))
 }
 
-function encodedMembers(members: readonly TaskRecord[]): Map<number, Uint8Array> {
-  return new Map([...membersByPage(members)].map(([key, tasks]) => [key, pack(tasks)]))
+/** A shallow copy will do, because the objects in a task's record are replaced and never changed. */
+function copyOf(task: TaskRecord): TaskRecord {
+  return { ...task }
+}
+
+function isCopyOf(task: TaskRecord, copy: TaskRecord): boolean {
+  let field: keyof TaskRecord
+  for (field in task) if (task[field] !== copy[field]) return false
+  for (field in copy) if (task[field] !== copy[field]) return false
+  return true
 }

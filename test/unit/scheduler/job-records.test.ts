@@ -68,6 +68,22 @@ test('large runs, their documents and their variables come back as they were', (
   assert.ok(disk.head.length < 2000)
 })
 
+test('a live task is written when it gains or loses a field, and only then', () => {
+  const lab = new JobLab().apply({ j: { count: 300, parallelism: 100, user: 'app' } }).start('j')
+  const disk = new Disk()
+  const isWritten = () => {
+    const before = disk.bytes
+    disk.write(lab.job('j'))
+    return disk.bytes - before > disk.head.length
+  }
+  const task = lab.run('j', 1).members[70]
+  assert.equal([isWritten(), isWritten()], [true, false])
+  task.leaving = true
+  assert.equal([isWritten(), isWritten()], [true, false])
+  delete task.leaving
+  assert.equal([isWritten(), isWritten()], [true, false])
+})
+
 test('a changed run does not change the stored document that it shared with another', () => {
   const lab = new JobLab()
     .apply({ j: { mem: 10 } })
