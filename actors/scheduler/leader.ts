@@ -50,7 +50,7 @@ import { createParts, type SchedulerState } from './state.ts'
 import { resumeTransfers } from './transfers/lifecycle.ts'
 import { resumeRestores } from './transfers/snapshots.ts'
 
-export interface LeaderArgs {
+export interface LeaderArgs extends Pick<Core, 'isSingleHost'> {
   /** The state with the records. */
   readonly state: Pid
   /** The framework's. */
@@ -58,12 +58,10 @@ export interface LeaderArgs {
   readonly role: string
   readonly user: string
   /** The user of tasks that name none. Default: `taskUser`. */
-  readonly defaultUser?: string | undefined
+  readonly defaultUser: string | undefined
   /** Ports that no team may route. */
-  readonly reservedPorts?: readonly number[]
-  /** Default: `none`. */
-  readonly logins?: LoginMode
-  readonly isSingleHost?: boolean
+  readonly reservedPorts: readonly number[]
+  readonly logins: LoginMode
 }
 
 interface FrameworkRecord {
@@ -111,7 +109,7 @@ export function prepare(
  * Callers learn the id before the first subscription tells it to the masters. So where there are logins,
  * it has the form that the masters reserve (`isIdOfTaskLogin`).
  */
-function newFrameworkId(cx: Context, logins: LoginMode = 'none'): string {
+function newFrameworkId(cx: Context, logins: LoginMode): string {
   const id = cx.newId()
   return logins === 'none' ? id : `${id.replaceAll('-', '').slice(-20)}-scheduler`
 }
@@ -246,7 +244,7 @@ function createState(
     rules: masterAcls(cx),
     frameworkUser: args.user,
     defaultUser: args.defaultUser ?? taskUser.name,
-    isSingleHost: args.isSingleHost ?? false,
+    isSingleHost: args.isSingleHost,
     master: {},
     workloads: new Map(),
     dirty: new Set(),
@@ -264,7 +262,7 @@ function createState(
     evaluate: () => evaluate(state),
     report: (status) => void onStatusUpdate(state, status),
   }
-  const parts = createParts(core, loaded, data, args.logins ?? 'none')
+  const parts = createParts(core, loaded, data, args.logins)
   const own = { exclusive, frameworkIds: [id, ...former], notices: new Map() }
   const state: SchedulerState = { ...core, ...parts, ...own }
   return state
