@@ -62,6 +62,8 @@ interface GroupSearch {
   /** The request with which the search began. */
   readonly request: PlacementRequest
   readonly offers: OfferSearch
+  /** A second search, for the tasks that only avoid agents where the role's tasks keep failing. */
+  readonly unsuspected: () => OfferSearch
   readonly hasRival: ReturnType<FreeAgents['rivalsOf']>
 }
 
@@ -197,7 +199,9 @@ export class GroupProgress {
     )
       return last
     const offers = new OfferSearch(binding?.used ? pool.onAgent(binding.agent_id) : pool, request)
-    this.#search = { pool, request, offers, hasRival: free.rivalsOf(request) }
+    let second: OfferSearch | undefined
+    const unsuspected = () => (second ??= new OfferSearch(pool, request))
+    this.#search = { pool, request, offers, unsuspected, hasRival: free.rivalsOf(request) }
     return this.#search
   }
 
