@@ -41,6 +41,7 @@
  */
 
 import type { AgentCapabilityType, DomainInfo } from '../../protocol/v1/agent.ts'
+import type { AttributeConstraint } from '../../protocol/v1/framework.ts'
 import type { Unavailability } from '../../protocol/v1/ids.ts'
 import type { Attribute, Resource } from '../../protocol/v1/resources.ts'
 import type { Chain, ChainLink } from '../../src/base/chain.ts'
@@ -376,6 +377,8 @@ export interface Need {
   readonly unique: readonly Resource[]
   /** Undefined: any agent. */
   readonly admits: Admission | undefined
+  /** What `admits` demands of attributes. Only for messages. */
+  readonly constraints?: readonly AttributeConstraint[]
 }
 
 export interface Amount {

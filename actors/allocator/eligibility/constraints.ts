@@ -42,6 +42,19 @@ export function admissionTo(
   return tests.length === 0 ? undefined : remembered((agent) => tests.every((test) => test(agent)))
 }
 
+/** For people: `rack r7, no ssd`. */
+export function constraintsText(constraints: readonly AttributeConstraint[]): string {
+  const textOf = ({ selector, predicate }: AttributeConstraint) => {
+    const name = selector.attribute_name ?? selector.pseudoattribute_type?.toLowerCase()
+    const wanted = predicate.text_equals?.value ?? predicate.text_matches?.regex
+    const unwanted = predicate.text_not_equals?.value ?? predicate.text_not_matches?.regex
+    if (wanted !== undefined) return `${name} ${wanted}`
+    if (unwanted !== undefined) return `${name} other than ${unwanted}`
+    return predicate.exists ? `${name}` : `no ${name}`
+  }
+  return constraints.map(textOf).join(', ')
+}
+
 /**
  * Caches the result for each agent until the agent gets new attributes. The host name, region and
  * zone of an agent never change.

@@ -62,7 +62,7 @@ import {
 } from '../preemption/explain.ts'
 import { freeBesidePlans } from '../preemption/rooms.ts'
 import { ALL, NOTHING, type QuotaFit, withinLimit } from '../quotas/quota.ts'
-import { formatNeed } from '../requests/need.ts'
+import { admits, formatNeed } from '../requests/need.ts'
 import { requestedOf } from '../requests/requests.ts'
 import type { AllocatorState } from '../state.ts'
 import { explainOrder } from './explain-order.ts'
@@ -336,19 +336,21 @@ function obstacleOf(
   }
   const { requests } = client
   const wanted = requests ? requestedOf(requests, agent, shown, cluster.names) : shown
-  if (wanted === EMPTY) return { reason: 'NOT_REQUESTED', message: unwanted(requests!, shown) }
+  if (wanted === EMPTY)
+    return { reason: 'NOT_REQUESTED', message: unwanted(requests!, agent, shown) }
   const untilMs = refusedUntil(client.filters, agent, wanted, nowMs)
   if (untilMs === undefined) return undefined
   const message = `the framework declined ${amounts(wanted)}`
   return { reason: 'REFUSED', message, seconds: Math.max(0, untilMs - nowMs) / 1000 }
 }
 
-function unwanted({ needs, left }: Requests, free: Bundle): string {
-  if (left.every((count) => count <= 0))
-    return 'the framework already has offers for everything that it requested'
-  const [need, ...others] = needs.filter((_, index) => left[index]! > 0)
-  const more = others.length > 0 ? ` and ${others.length} more` : ''
-  return `the framework requested ${formatNeed(need!)}${more}, which does not fit into ${amounts(free)}`
+function unwanted({ needs, left }: Requests, agent: Agent, free: Bundle): string {
+  const open = needs.filter((_, index) => left[index]! > 0)
+  if (open.length === 0) return 'the framework already has offers for everything that it requested'
+  const suited = open.find((need) => admits(need, agent))
+  const more = open.length > 1 ? ` and ${open.length - 1} more` : ''
+  const why = suited ? `which does not fit into ${amounts(free)}` : 'which rules out this agent'
+  return `the framework requested ${formatNeed(suited ?? open[0]!)}${more}, ${why}`
 }
 
 /**

@@ -21,7 +21,7 @@ import {
   quantityMillis,
 } from '../../../src/resources/index.ts'
 import type { Bundle, ResourceNames } from '../bundles/bundle.ts'
-import { admissionTo } from '../eligibility/constraints.ts'
+import { admissionTo, constraintsText } from '../eligibility/constraints.ts'
 import type { Agent, Amount, Need } from '../model.ts'
 
 /**
@@ -61,6 +61,7 @@ export function needOf(request: Request, names: ResourceNames): Need {
     ports,
     unique,
     admits: admissionTo(agent_id?.value, attribute_constraints),
+    constraints: attribute_constraints,
   }
 }
 
@@ -145,13 +146,16 @@ export function admits({ admits }: Need, agent: Agent): boolean {
   return admits === undefined || admits(agent)
 }
 
-/** Formats a need for people: `cpus:2; mem:512 on certain agents`. */
-export function formatNeed({ amounts, ports, unique, admits }: Need): string {
+/** Formats a need for people: `cpus:2; mem:512 on agents with rack r7`. */
+export function formatNeed({ amounts, ports, unique, admits, constraints = [] }: Need): string {
   const numbers = amounts.map(({ name, millis }) => `${name}:${formatScalar(millis / 1000)}`)
   const all = [
     ...numbers,
     ...(ports > 0 ? [`ports:${ports}`] : []),
     ...unique.map(({ name, disk }) => disk?.persistence?.id ?? name),
   ]
-  return `${all.join('; ')}${admits === undefined ? '' : ' on certain agents'}`
+  if (admits === undefined) return all.join('; ')
+  const where =
+    constraints.length > 0 ? `agents with ${constraintsText(constraints)}` : 'a certain agent'
+  return `${all.join('; ')} on ${where}`
 }

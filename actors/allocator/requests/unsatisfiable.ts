@@ -11,6 +11,7 @@
 import type { Request, UnsatisfiableRequest } from '../../../protocol/v1/framework.ts'
 import { formatScalar } from '../../../src/resources/index.ts'
 import type { Cluster } from '../cluster.ts'
+import { constraintsText } from '../eligibility/constraints.ts'
 import { suits, usableBy } from '../eligibility/eligibility.ts'
 import type { Agent, Amount, Client, Need } from '../model.ts'
 import { admits, needOf, stockOf, tasksIn } from './need.ts'
@@ -94,7 +95,10 @@ function obstacleTo(
     }
   }
   if (cluster.agents.size === 0) return 'there are no agents'
-  if (admitted === 0) return 'no agent meets the constraints'
+  if (admitted === 0)
+    return need.constraints?.length
+      ? `no agent meets the constraints (${constraintsText(need.constraints)})`
+      : 'no agent meets the constraints'
   if (suited === 0) return 'the framework lacks a capability that the agents require'
   if (places > 0) return `all ${enough} must run together, and the cluster has room for ${places}`
   const short = need.amounts.find(({ number, millis }) => largest[number]! < millis)

@@ -77,6 +77,24 @@ test('resources that it has not requested', () => {
   )
 })
 
+test('a request for another rack is not blamed on the free resources', () => {
+  const b = books()
+  b.framework('f')
+  b.agent('a', 'cpus:2;mem:64')
+  const rack = {
+    selector: { attribute_name: 'rack' },
+    predicate: { text_matches: { regex: 'r7' } },
+  }
+  requestResources(b.cluster, 'f', [
+    { resources: documents('cpus:1'), attribute_constraints: [rack] },
+  ])
+  b.run()
+  assert.is(
+    reason(b, 'f'),
+    'NOT_REQUESTED: the framework requested cpus:1 on agents with rack r7, which rules out this agent',
+  )
+})
+
 test('which framework was served first, and why', () => {
   const b = books()
   b.framework('f1', ['r1'])
