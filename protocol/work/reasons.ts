@@ -69,7 +69,7 @@ export const reasonCodes = {
   FILE_MISSING: 'the scheduler does not have a file that it needs',
   LOGIN_UNAVAILABLE: 'its tasks could never get their logins',
 
-  // Warnings about documents.
+  // Warnings about documents. FITS_NOWHERE, QUOTA_REACHED and NO_ROOM_BESIDE are warnings too.
   SECOND_WRITER: 'the {service}, of a {project}, already writes to its {storage} or {path}',
   SECRET_MISSING: 'the {secret} is not set',
   DEPENDENCY_MISSING: 'a {service} or {job} that it names does not exist',
@@ -79,6 +79,7 @@ export const reasonCodes = {
   GROUP_UNFIT: 'it has no room on the host of its group',
   UPDATE_AWAITS_ROOM:
     'an update ends an instance whose successor needs more than its {host} has free',
+  QUORUM_AT_RISK: 'the loss of one host would stop its state',
   NEVER_STARTS: 'its schedule, its scale or its ulimits may keep it from starting',
   RULES_NOT_ENFORCED: 'the rules between tasks do not hold on a {host}, or for its user',
   ACCESS_UNCHANGED: 'its reachable_from, or an entry of it, has no effect',

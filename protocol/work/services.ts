@@ -367,6 +367,9 @@ export const PromoteService = member(
   Type.Object({}),
 )
 
+/** `warnings` say why the new instances have no room. */
+const updateAnswer = Type.Object({ warnings: reasons })
+
 export const RevertService = member(
   'REVERT_SERVICE',
   'Returns to an earlier version; by default to the last one that worked.',
@@ -380,7 +383,7 @@ export const RevertService = member(
     }),
     ...identified,
   },
-  Type.Object({}),
+  updateAnswer,
 )
 
 export const CancelDeployment = member(
@@ -404,7 +407,7 @@ export const RestartService = member(
     }),
     ...identified,
   },
-  Type.Object({}),
+  updateAnswer,
 )
 
 export const RebalanceService = answered(

@@ -7,7 +7,7 @@ import { listed, type Problem, problem } from './problems.ts'
 const HOSTS_MIN = 3
 
 /** How many replicas a state can lose. */
-export function spareReplicas(count: number): number {
+function spareReplicas(count: number): number {
   return Math.floor((count - 1) / 2)
 }
 
@@ -59,5 +59,29 @@ export function quorumRisk(
   return { cause, next: `${run} ${listed(moves)}.` }
 }
 
-export const TIED_ADVICE =
+/**
+ * For a document: the risk that its replicas have now, or will have once they are placed. Follows the
+ * name of the service.
+ * @param room by host, how many more instances fit there
+ */
+export function quorumWarning(
+  name: string,
+  replicas: StateReplicas,
+  hosts: number,
+  room: ReadonlyMap<string, number>,
+): string | undefined {
+  const { count, placed, tied } = replicas
+  const risk = quorumRisk({ name, replicas }, hosts)
+  if (risk !== undefined) return `${risk.cause}. ${risk.next}`
+  if (count === 1 || hosts < 2 || placed.length === count) return undefined
+  const outcome = 'the loss of one host would stop it'
+  if (tied) return `will have all replicas of its state on one host, so ${outcome}. ${TIED_ADVICE}`
+  const places = new Map(room)
+  for (const { hostname } of placed) places.set(hostname, (places.get(hostname) ?? 0) + 1)
+  const safe = places.values().reduce((sum, each) => sum + Math.min(each, spareReplicas(count)), 0)
+  if (places.size === 0 || safe >= count) return undefined
+  return `has room on too few hosts for the ${count} replicas of its state, so ${outcome}. Add a host or make room, and then use "meseta service move ${name} INDEX". "meseta status" names the replica`
+}
+
+const TIED_ADVICE =
   'Its place.same_host or its named storage keeps all instances on one host. Remove that from its document, and then use "meseta service move".'

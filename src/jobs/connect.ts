@@ -44,7 +44,7 @@ export interface SubmitOptions {
 export interface SubmittedRun extends Run {
   /** The key was known, so this is the run of an earlier submission. */
   readonly isRepeated: boolean
-  /** Faults of the job, such as a secret that is not set. `status()` tells if it finds no room. */
+  /** Faults of the job, such as a secret that is not set, or a size that fits on no agent. */
   readonly warnings: readonly string[]
 }
 

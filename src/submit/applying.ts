@@ -17,9 +17,7 @@ import {
   type PlannedChange,
   renderFieldChanges,
   withPlaceWarnings,
-  withQuotaWarnings,
 } from './planning.ts'
-import { withQuorumWarnings } from './quorums.ts'
 
 /** A change, or a removal that a command makes by itself. */
 export type ShownChange = Omit<PlannedChange, 'change'> & {
@@ -27,7 +25,7 @@ export type ShownChange = Omit<PlannedChange, 'change'> & {
 }
 
 /**
- * Returns the changes, with warnings of updates that cannot proceed, and of exceeded quotas.
+ * Returns the changes, with warnings of updates that cannot proceed.
  * @param planned a dry run that has these documents, if there was one
  */
 export async function applyWork(
@@ -46,12 +44,12 @@ export async function applyWork(
   await sendFiles(client, packed)
   const sent = await sendDocuments(client, documents, { plan: false })
   const changes = await withNewImages(client, documents, sent, localAuthor())
+  const byKey = new Map(explained.map((each) => [keyOf(each), each]))
   const warned = changes.map((change) => {
-    const { warnings, findings } =
-      explained.find(({ kind, name }) => kind === change.kind && name === change.name) ?? change
+    const { warnings, findings } = byKey.get(keyOf(change)) ?? change
     return { ...change, ...(warnings && { warnings }), ...(findings && { findings }) }
   })
-  return withWarnings(client, documents, warned)
+  return withPlaceWarnings(client, documents, warned)
 }
 
 /** What `applyWork` would change. */
@@ -64,19 +62,12 @@ export async function planWork(
   const { documents, files } = packed
   const changes = planned ?? (await dryRun(client, packed))
   await refuseUnkeptVolumes(client, documents, changes)
-  return explainChanges(client, documents, await withWarnings(client, documents, changes), files)
-}
-
-/** The warnings that are the same before and after the changes are made. */
-export async function withWarnings(
-  client: ClusterClient,
-  documents: Partial<WorkloadDocuments>,
-  changes: readonly AnsweredChange[],
-): Promise<readonly AnsweredChange[]> {
-  let warned = changes
-  for (const add of [withPlaceWarnings, withQuorumWarnings, withQuotaWarnings])
-    warned = await add(client, documents, warned)
-  return warned
+  return explainChanges(
+    client,
+    documents,
+    await withPlaceWarnings(client, documents, changes),
+    files,
+  )
 }
 
 /** @throws CommandError whose details have all refusals */
@@ -103,12 +94,15 @@ export function withFindings(
   changes: readonly WorkChange[],
   warnings: readonly Finding[],
 ): AnsweredChange[] {
+  const byKey = Map.groupBy(warnings, keyOf)
   return changes.map((change) => {
-    const findings = warnings.filter(
-      ({ kind, name }) => kind === change.kind && name === change.name,
-    )
-    return findings.length === 0 ? change : { ...change, findings }
+    const findings = byKey.get(keyOf(change))
+    return findings === undefined ? change : { ...change, findings }
   })
+}
+
+function keyOf({ kind, name }: Pick<Finding, 'kind' | 'name'>): string {
+  return `${kind}/${name}`
 }
 
 /** Stands in the history of a service if the connection has no login with a name. */

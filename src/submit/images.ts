@@ -55,21 +55,21 @@ export function isUnknown({ newest, problem }: NewestImage): boolean {
 }
 
 /** Begins an update to the newest image of each name, as its new instances find it. */
-export async function pullImages(client: ClusterClient, name: string, author: string) {
-  await callScheduler(client, RestartService, { restart_service: { name, author, pull: true } })
+export function pullImages(client: ClusterClient, name: string, author: string) {
+  return callScheduler(client, RestartService, { restart_service: { name, author, pull: true } })
 }
 
 /** Begins an update to the newest ones. The other images of the service stay. */
-export async function updateImages(
+export function updateImages(
   client: ClusterClient,
   name: string,
   found: readonly NewestImage[],
   author: string,
-): Promise<void> {
+) {
   const images = Object.fromEntries(
     found.filter(isOutdated).map((each) => [each.name, each.newest!]),
   )
-  await callScheduler(client, RestartService, { restart_service: { name, author, images } })
+  return callScheduler(client, RestartService, { restart_service: { name, author, images } })
 }
 
 /**

@@ -1,17 +1,15 @@
 /** What a change of services and jobs will do, before it is made. */
 
-import { GetQuota } from '../../protocol/operator/index.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
 import type { WorkChange } from '../../protocol/work/index.ts'
-import { qualifyName, roleOfName, shortName } from '../../protocol/work/names.ts'
-import { visibleAgents } from '../cluster/agents.ts'
+import { qualifyName, shortName } from '../../protocol/work/names.ts'
+import { idOf, visibleAgents } from '../cluster/agents.ts'
 import { mapAtOnce, schedulerCallsAtOnce } from '../cluster/at-once.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import { ignoreRefusal } from '../cluster/refusals.ts'
 import type { AnsweredChange } from '../workloads/changes.ts'
 import { differencesOf } from '../workloads/differences.ts'
+import { attributeOf, placesOf } from '../workloads/fit/attributes.ts'
 import { Constraints, SpreadCounts } from '../workloads/fit/constraints.ts'
-import { Vacancy } from '../workloads/fit/vacancy.ts'
 import {
   type JobDocument,
   renamed,
@@ -23,7 +21,6 @@ import { usesStorage } from '../workloads/storage.ts'
 import { tomlKey, tomlValue } from '../workloads/toml-text.ts'
 import { advisedName, describeJob, describeService, listInstances, roleOf } from './client.ts'
 import { type FileChange, renderFileChange, withFileChanges } from './file-changes.ts'
-import { Capacity, findNoRoom, outageWarning, quotaWarning, type RoleDemand } from './fitting.ts'
 import type { PackedWork } from './local-files.ts'
 import { namesWarnings } from './service-names.ts'
 
@@ -41,7 +38,7 @@ export function exactName(client: ClusterClient, fullName: string): string {
   return roleOf(client) === undefined ? fullName : qualifyName(fullName, '*')
 }
 
-/** Adds old and new values to the scheduler's plan, and warns of what the agents have no room for. */
+/** Adds old and new values to the scheduler's plan, and the warnings that only the command gives. */
 export async function explainChanges(
   client: ClusterClient,
   documents: Partial<WorkloadDocuments>,
@@ -49,22 +46,13 @@ export async function explainChanges(
   /** With these, the differences describe each file. */
   local?: PackedWork['files'],
 ): Promise<PlannedChange[]> {
-  const agents = await visibleAgents(client)
-  const capacity = new Capacity(agents)
-  const namesWarning = namesWarnings(agents)
+  const namesWarning = namesWarnings(await visibleAgents(client))
   return mapAtOnce(changes, schedulerCallsAtOnce, async (change) => {
     const { kind, name, fields } = change
     const document = documentFor(documents, change)
     const present = fields.length > 0 ? await presentDocument(client, change) : undefined
-    const excess = capacity.findUnplaceable(document)
-    const isRolling = kind === 'service' && change.change === 'replace'
     const wanted = { ...document, count: document.count ?? present?.count }
     const warnings = [
-      excess ??
-        (isRolling ? await noRoomFor(client, name, wanted as ServiceDocument, agents) : undefined),
-      excess !== undefined && isRolling
-        ? outageWarning(name, wanted as ServiceDocument)
-        : undefined,
       noBreakWarning(document),
       kind === 'service' && change.change !== 'none'
         ? namesWarning(document as ServiceDocument)
@@ -88,30 +76,6 @@ export async function explainChanges(
   })
 }
 
-/** Warns of each service and job that exceeds the limit of its role. */
-export async function withQuotaWarnings(
-  client: ClusterClient,
-  documents: Partial<WorkloadDocuments>,
-  changes: readonly AnsweredChange[],
-): Promise<readonly AnsweredChange[]> {
-  const quotas = await visibleQuotas(client, changes)
-  if (quotas.length === 0) return changes
-  const services: RoleDemand[] = []
-  const warned: AnsweredChange[] = []
-  for (const change of changes) {
-    const { kind, name, warnings = [] } = change
-    const document = documentFor(documents, change)
-    const keepsCount = document.count === undefined && change.change !== 'create'
-    const { count } = keepsCount ? await presentDocument(client, change) : document
-    const role = roleOfName(name) ?? '*'
-    const demand = { role, document, count: countAtOnce(kind, { ...document, count }) }
-    const warning = quotaWarning(demand, services, quotas)
-    if (kind === 'service') services.push(demand)
-    warned.push(warning === undefined ? change : { ...change, warnings: [warning, ...warnings] })
-  }
-  return warned
-}
-
 /** A new `place` restarts nothing, so instances stay on hosts that it no longer allows. */
 export async function withPlaceWarnings(
   client: ClusterClient,
@@ -119,68 +83,44 @@ export async function withPlaceWarnings(
   changes: readonly AnsweredChange[],
 ): Promise<readonly AnsweredChange[]> {
   const warned: AnsweredChange[] = []
+  let agents: Agents | undefined
   for (const change of changes) {
     const { kind, name, fields, warnings = [] } = change
     const isDue = kind === 'service' && change.change === 'change' && fields.includes('place')
-    const warning =
-      isDue && (await placeWarning(client, name, documentFor(documents, change) as ServiceDocument))
+    if (isDue) agents ??= new Map((await visibleAgents(client)).map((each) => [idOf(each), each]))
+    const document = () => documentFor(documents, change) as ServiceDocument
+    const warning = isDue && agents && (await placeWarning(client, name, document(), agents))
     warned.push(warning ? { ...change, warnings: [...warnings, warning] } : change)
   }
   return warned
 }
 
-async function placeWarning(client: ClusterClient, fullName: string, document: ServiceDocument) {
+type Agents = ReadonlyMap<string, AgentState>
+
+async function placeWarning(
+  client: ClusterClient,
+  fullName: string,
+  document: ServiceDocument,
+  agents: Agents,
+) {
   // A global service leaves such hosts by itself.
   if (document.mode === 'global') return undefined
   const instances = await listInstances(client, exactName(client, fullName))
-  const agents = new Map((await visibleAgents(client)).map((a) => [a.agent_info.id?.value, a]))
   const constraints = new Constraints(document.place)
   const counts = new SpreadCounts([])
   for (const { index, agent_id, hostname, state } of instances) {
-    const agent = agents.get(agent_id)
-    if (agent === undefined || state === 'ending') continue
-    const host = new Vacancy(agent)
+    const info = agents.get(agent_id)?.agent_info
+    if (info === undefined || state === 'ending') continue
+    const host = { region: undefined, valueOf: (name: string) => attributeOf(info, name) }
     if (constraints.broken(host, counts) !== undefined) {
       const name = advisedName(client, fullName)
       const isTied = usesStorage(document) || document.place.same_host !== undefined
       const command = isTied ? `move ${name} ${index}` : `restart ${name}`
       return `keeps its instances where they run, although its new place does not allow instance ${index} on ${hostname}. To move it: meseta service ${command}`
     }
-    counts.add(Object.fromEntries(constraints.attributes.map((a) => [a, host.valueOf(a) ?? ''])))
+    counts.add(placesOf(constraints.attributes, info))
   }
   return undefined
-}
-
-/** None if the master does not tell. Only named roles have a quota. */
-async function visibleQuotas(
-  client: ClusterClient,
-  changes: ReadonlyArray<Pick<WorkChange, 'name'>>,
-) {
-  if (changes.every(({ name }) => roleOfName(name) === undefined)) return []
-  return (await client.master(GetQuota).catch(ignoreRefusal))?.get_quota.status.configs ?? []
-}
-
-/** The tasks of an array can take turns. */
-function countAtOnce(kind: WorkChange['kind'], document: object): number {
-  if (kind === 'job') {
-    const { together, count } = document as JobDocument
-    return together ? count : 1
-  }
-  const { scale, count = 1 } = document as ServiceDocument
-  return scale?.min ?? count
-}
-
-/** A warning if instances with this document cannot replace the present ones. */
-export async function noRoomFor(
-  client: ClusterClient,
-  fullName: string,
-  document: ServiceDocument,
-  agents: readonly AgentState[],
-): Promise<string | undefined> {
-  const instances = await listInstances(client, exactName(client, fullName))
-  const quotas = await visibleQuotas(client, [{ name: fullName }])
-  const own = quotas.filter(({ role }) => fullName.startsWith(`${role}/`))
-  return findNoRoom(document, instances, agents, own)
 }
 
 /** The scheduler answers with full names, in which it may have filled in or dropped the role. */

@@ -185,7 +185,7 @@ test("it shows the plan's warnings before it waits", async () => {
   const { notes } = await apply(w, { db }, () => Promise.reject(new Error('interrupted')))
   const [last, ...earlier] = notes.toReversed()
   assert.match(earlier.join('\n'), /^warning: service db .* fs.nr_open .* at most 1048576/m)
-  assert.match(earlier.join('\n'), /^warning: service db .* needs 5 cpus \(free: 4\)/m)
+  assert.match(earlier.join('\n'), /^warning: service db .* lacks cpus \(wants 5, 4 free\)/m)
   assert.match(last, /^job migrate waits for db/)
   await w.stop()
 })

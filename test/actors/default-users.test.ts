@@ -77,7 +77,7 @@ test('an agent of root that switches no users gets no such task, and the reason 
 // COMPAT(0.9.0): its agents do not know the user.
 test('an agent that does not list the user gets no such task', () => {
   const features = [{ name: 'storage' }]
-  assert.match(missingFeature({ features }, ['task_user']) ?? '', 'upgrade the agent')
+  assert.match(missingFeature({ features }, ['task_user']).why, 'upgrade the agent')
   assert.ok(missingInOffer(featuresInOffer(features), ['task_user']))
   assert.not(missingInOffer(featuresInOffer([...features, { name: 'task_user' }]), ['task_user']))
 })

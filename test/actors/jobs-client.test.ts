@@ -36,6 +36,17 @@ test('a wait reports each change once, and ends with the run', async () => {
   await stop()
 })
 
+test('a job that fits on no agent is stored with a warning', async () => {
+  const { w, jobs, settle, stop } = await start()
+  await w.world.advance(2000)
+  for (const options of [{}, { key: 'k' }]) {
+    const run = await settle(jobs.submit({ name: 'a', command: 'true', cpus: 99 }, options))
+    assert.equal(run.warnings, ['fits on no agent: wants 99 cpus, and no agent has more than 4'])
+  }
+  assert.equal((await settle(jobs.submit({ name: 'b', command: 'true' }))).warnings, [])
+  await stop()
+})
+
 test('a failed run is an error with its task, and a retry keeps its id', async () => {
   const { jobs, settle, failureOf, stop } = await start({ role: 'lab' })
   const run = await settle(jobs.submit({ name: 'a', command: 'exit 7', retries: 0 }))

@@ -53,7 +53,7 @@ test('equal services that fit nowhere share one look at each offer, and each has
       })
       await w.world.advance(1000)
     })
-    assert.match((await w.service('waiting-49')).reason, /lacks cpus; 95 more$/)
+    assert.match((await w.service('waiting-49')).reason, /lacks cpus \(wants 2, 1 free\); 95 more$/)
     assert.ok(looks < 10 * 100, `${looks} looks`)
   }))
 

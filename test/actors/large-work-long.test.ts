@@ -249,22 +249,27 @@ for (const [what, before, after] of [
       warnings.map(({ code, host }) => [code, host]),
       [['UPDATE_AWAITS_ROOM', host]],
     )
-    assert.match(warnings[0].message, `needs 3 cpus more than ${host} has free`)
+    assert.match(
+      warnings[0].message,
+      new RegExp(`but ${host} lacks cpus \\(wants \\d, \\d free\\)`),
+    )
     await c.w.apply(work)
     await c.starts('new')
     await c.stop()
   })
 }
 
-test('a plan does not warn of a wait if the successor has room, or fits nowhere', async () => {
+test('a plan does not warn of a successor that has room, but of one that fits nowhere', async () => {
   const c = await floodedCluster()
   await c.w.apply({ service: { db: service('old', 1, { storage: 10 }) } })
   await c.w.reaches('db', 'running')
-  for (const cpus of [4, 5]) {
+  const codesFor = async (cpus: number) => {
     const work = { service: { db: service('new', cpus, { storage: 10 }) } }
     const { apply_work } = await c.w.call({ type: 'APPLY_WORK', apply_work: { work, plan: true } })
-    assert.equal(apply_work.warnings, [])
+    return apply_work.warnings.map(({ code }) => code)
   }
+  assert.equal(await codesFor(4), [])
+  assert.equal(await codesFor(5), ['FITS_NOWHERE', 'UPDATE_AWAITS_ROOM'])
   await c.stop()
 })
 
@@ -283,7 +288,10 @@ test('the queue and the service say where room is kept, and what is missing', as
   await c.submit('batch/small', { command: 'sleep 1e6' })
   await c.w.world.advance(3000)
   const { queue } = (await c.w.call({ type: 'GET_QUEUE' })).get_queue
-  assert.match(JSON.stringify(queue), 'a1: lacks cpus (some resources are kept for a larger task)')
+  assert.match(
+    JSON.stringify(queue),
+    'no agent fits now (some resources are kept for a larger task)',
+  )
   await c.stop()
 })
 

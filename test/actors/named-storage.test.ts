@@ -193,10 +193,10 @@ test('a group begins on an agent that suits all its members, also those that sta
   const more = { service: { worker: inShop({ cpus: 2 }) } }
   const { warnings } = (await plan(w, more)).apply_work.changes[0]
   assert.equal(warnings, [
-    'must run with its group on a3: lacks cpus. The group still needs 2 cpus (free: 0.9). Ask for less, or make room on the agent.',
+    'must run with its group on a3: lacks cpus (wants 2, 0.9 free) for the rest of the group. Ask for less, or make room on the agent.',
   ])
   await w.apply(more)
-  await says(w, 'worker', /^must run on a3, with db; a3: lacks cpus$/)
+  await says(w, 'worker', /^must run on a3, with db; a3: lacks cpus \(wants 2, 0.9 free\)$/)
   const [{ reason }] = (await w.call({ type: 'GET_QUEUE' })).get_queue.queue
   assert.is(reason, (await w.service('worker')).reason)
   await w.stop()
@@ -215,7 +215,7 @@ test('a plan says how much disk a group lacks, and stops warning once the size i
     (await plan(w, sized(size))).apply_work.changes.flatMap(({ warnings = [] }) => warnings)
   assert.match(
     (await warnings('950MB')).join(),
-    /none has room .* lacks disk. The group still needs 1050 MB of disk \(free: 1000 MB\). Give its storage a smaller size/,
+    /none has room .* lacks disk \(wants 1050 MB, 1000 MB free\) for the rest of the group. Give its storage a smaller size/,
   )
   await w.apply(sized('2000MB'))
   await running(w, 'db')

@@ -82,7 +82,10 @@ test('hosts without room hold up no update, and follow when they have room', asy
   await runsOn(w, 'a2:1 a3:1')
   assert.is((await update(w, { cpus: 3 }))[0], 'done')
   const { reason } = await w.service('logs')
-  assert.is(reason, 'does not fit on a1: lacks cpus; a2, which keeps version 1: lacks cpus')
+  assert.is(
+    reason,
+    'does not fit on a1: lacks cpus (wants 3, 0 free); a2, which keeps version 1: lacks cpus (wants 3, 2 free)',
+  )
   for (const name of ['full', 'half'])
     await w.call({ type: 'REMOVE_SERVICE', remove_service: { name } })
   await runsOn(w, 'a1:2 a2:2 a3:2')

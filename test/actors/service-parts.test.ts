@@ -165,7 +165,7 @@ test('an instance needs room for all its tasks, and they share its storage', asy
   const { w } = await start()
   const db = { ...web, cpus: 2, storage: 10, init: {} }
   await w.apply({ service: { db: { ...db, sidecar: { big: { command: 'big stays', cpus: 2 } } } } })
-  await w.until(async () => /lacks cpus/.test((await w.service('db')).reason))
+  await w.until(async () => /^fits nowhere: wants [\d.]+ cpus/.test((await w.service('db')).reason))
   await w.apply({ service: { db } })
   await w.reaches('db', 'running')
   const { disk, processes } = w.world.ports('a1')

@@ -265,7 +265,7 @@ test('a service that no agent can ever take says so, and starts when there is ro
   await w.until(async () => (await w.service('big')).reason?.startsWith('fits nowhere'))
   assert.is(
     (await w.service('big')).reason,
-    'fits nowhere: requests cpus:8, but no agent has more than cpus:4',
+    'fits nowhere: wants 8 cpus, and no agent has more than 4',
   )
   await w.apply(big(2))
   await w.reaches('big', 'running')

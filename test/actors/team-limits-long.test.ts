@@ -116,7 +116,7 @@ test('a job names the limit that its storage exceeds, or that idle reservations 
   const storage = { data: { name: 'big', size: '60MB' } }
   await apply('bob', { job: { fill: { ...sleeper, storage } } })
   await work('bob', 'START_JOB', { name: 'fill' })
-  const reason = 'the quota of lab limits it to 100 MB of disk'
+  const reason = 'the quota of lab limits it to 100 MB of disk (wants 60 MB, 50 MB free)'
   for (const waitMs of [5000, 90_000]) {
     await w.world.advance(waitMs)
     assert.match(JSON.stringify(await work('bob', 'GET_JOB', { name: 'fill' })), reason)
@@ -363,13 +363,16 @@ test('a full host is not blamed on a quota that has room, and a guarantee that k
   await apply('bob', { service: { db: { ...sleeper, mem: 2000 } } })
   await w.reaches('lab/db', 'running')
   await apply('ann', { service: { db: { ...sleeper, mem: 2000 } } })
-  assert.is(await reason(), 'no agent fits now; a1: lacks mem')
+  assert.match(await reason(), /^no agent fits now; a1: lacks mem \(wants 2000 MB, \d+ MB free\)$/)
 
   await setQuota('lab', { guarantees: mem(2000) })
   await work('bob', 'REMOVE_SERVICE', { name: 'db' })
-  assert.match(await reason(), 'lacks mem (the rest is kept for the guarantees of other roles)')
+  assert.match(await reason(), /lacks mem .*: the rest is kept for the guarantees of other roles/)
   await setQuota('shop', { limits: mem(1500) })
-  assert.is(await reason(), 'the quota of shop limits it to 1500 MB of mem')
+  assert.is(
+    await reason(),
+    'the quota of shop limits it to 1500 MB of mem (wants 2000 MB, 1500 MB free)',
+  )
   await w.stop()
 })
 

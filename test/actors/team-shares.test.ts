@@ -209,10 +209,7 @@ test('apply warns of a count beyond the quota, as plan does', async () => {
     const documents = { service: { 'lab/web': read.value }, job: {} }
     const [planned] = await planWork(clientOf(w), documents)
     const [applied] = await applyWork(clientOf(w), documents)
-    assert.match(
-      applied.warnings[0],
-      `exceeds the quota of the role lab: wants ${count ?? 4} of cpus`,
-    )
+    assert.match(applied.warnings[0], `exceeds the quota of the role lab: wants ${count ?? 4} cpus`)
     assert.equal(applied.warnings, planned.warnings)
   }
   await w.stop()

@@ -172,7 +172,7 @@ test('the quota of a role limits its jobs, the queue says so, and storage is res
     .queue
   assert.equal(
     [name, owner, waiting, running, reason],
-    ['red/big', 'ann', 3, 2, 'the quota of red limits it to 3 cpus'],
+    ['red/big', 'ann', 3, 2, 'the quota of red limits it to 3 cpus (wants 1, 0 free)'],
   )
   assert.equal((await work('bob', 'GET_QUEUE')).get_queue.queue, [])
   const volume = (await tasks()).flatMap(({ resources }) => resources).find(({ disk }) => disk)

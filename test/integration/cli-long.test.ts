@@ -117,7 +117,10 @@ test('a time-out kills the task and gives 124', slow, async () => {
 test('a run that times out before any task ran says why', slow, async () => {
   const ended = await up.run('run', '--timeout', '0.5', '--cpus', '64', '--', 'true')
   assert.is(ended.code, 124)
-  assert.match(ended.stderr, /waiting: none of 2 agents has room: cpus: wants 64, 2 of 2 free/)
+  assert.match(
+    ended.stderr,
+    /waiting: none of 2 agents has room: lacks cpus \(wants 64, 2 of 2 free/,
+  )
   assert.match(ended.stderr, /^timed out after 500ms$/m)
 })
 
@@ -184,7 +187,7 @@ test(
     assert.is(fits.code, 0)
     assert.match(fits.stdout, /2 of 2 agents could run such a task now; there is room for 4/)
     assert.is(lacks.code, 1)
-    assert.match(lacks.stdout, /cpus: wants 64, 2 of 2 free; attribute: wants rack:r7/)
+    assert.match(lacks.stdout, /lacks cpus \(wants 64, 2 of 2 free\); .*rack.*r7/)
   },
 )
 

@@ -52,11 +52,6 @@ export function accessOf(
   return { ...defined({ team }), policy, refused }
 }
 
-/** Whether a plan of these documents needs to know the agents. */
-export function needsEnforcement(state: Core, documents: WorkloadDocuments): boolean {
-  return eachDocument(documents).some((each) => isRestricted(state, each))
-}
-
 function isRestricted(state: Core, { kind, name, document }: Described): boolean {
   const isOfTeam = kind === 'service' && teamOfName(state, state.rules.known, name) !== undefined
   const policy = policyOf(document as ServiceDocument, document, isOfTeam)

@@ -22,14 +22,12 @@ import {
   detailsOf,
   objectsText,
 } from '../../../src/security/audit/index.ts'
-import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { type Incoming, type Respond, serve } from '../core/requests.ts'
 import { saveWorkload } from '../core/state.ts'
 import { type StoredRecord, storedAs } from '../core/store.ts'
-import { hasTies } from '../data/documents.ts'
 import { KEPT_AFTER_MS } from '../placement/kept-rooms.ts'
 import type { PlacementState } from '../placement/state.ts'
-import { mayLackRoom } from '../placement/update-room.ts'
+import { whenSurveyed } from '../placement/trial.ts'
 import { answerCertificateCall } from '../services/traffic/certificates.ts'
 import type { SchedulerState } from '../state.ts'
 import { refusalOfCall } from './access.ts'
@@ -58,9 +56,8 @@ import {
   recordRemoval,
   removalsRecord,
 } from './idempotency.ts'
-import { documentsOf, namespacesFor, resolveNames } from './namespaces.ts'
+import { namespacesFor, resolveNames } from './namespaces.ts'
 import { isInTeam, namesIn } from './needs.ts'
-import { needsEnforcement } from './network-access.ts'
 import { UnansweredChanges } from './progress.ts'
 import { asApplication, fromApplication } from './submitting.ts'
 import { withTaskUsers } from './task-calls.ts'
@@ -151,6 +148,22 @@ function answerOperator(state: ApiState, request: Incoming): void {
   if (!checked.ok) return void respond(checked)
   const call = checked.value
   if ('page_token' in call) return void respond(continueList(state.lists, call, format, state.cx))
+  const check = () => checkWithRules(state, request, call, principal)
+  // The warnings need a survey. The wait comes first, because the checks must hold at the change.
+  const isPlan = call.type === 'APPLY_WORK' && call.apply_work.plan === true
+  const isWarned = /^(?:APPLY_WORK|(?:RESTART|REVERT)_SERVICE)$/.test(call.type)
+  if (isWarned || (call.type === 'SUBMIT_RUN' && call.submit_run.owner === undefined))
+    whenSurveyed(state, isPlan, check)
+  else check()
+}
+
+function checkWithRules(
+  state: ApiState,
+  request: Incoming,
+  call: WorkCall,
+  principal: string | undefined,
+): void {
+  const { value, respond } = request
   const withRules = (acls: Acls | undefined) =>
     checkAndDispatch(state, request, call, principal, acls)
   // Admins and nodes could launch anything without the scheduler, so they need not wait for rules.
@@ -215,20 +228,11 @@ function checkAndDispatch(
 }
 
 /**
- * Answers that say why work waits need to know where room is kept for it, and who holds the offers once
- * it has waited for long. A plan needs to know the room on the agents for groups that must be on one
- * host, and for updates that need more of it, and which agents cannot close a port.
+ * Answers that say why work waits need to know the room on the agents, where room is kept for it, and
+ * who holds the offers once it has waited for long.
  */
-function withFacts(state: PlacementState, call: WorkCall, then: () => void): void {
-  const { cx, waits, heldOffers, keptRooms, driver, surveyor } = state
-  const { type } = call
-  const isPlan = type === 'APPLY_WORK' && call.apply_work.plan === true
-  const needsAgents = (documents: WorkloadDocuments) =>
-    hasTies(documents) || mayLackRoom(state, documents) || needsEnforcement(state, documents)
-  if (isPlan && needsAgents(documentsOf(call))) {
-    surveyor.read({ notBeforeMs: cx.monotonic() }, () => then())
-    return
-  }
+function withFacts(state: PlacementState, { type }: WorkCall, then: () => void): void {
+  const { cx, waits, heldOffers, keptRooms, driver } = state
   const isExplained = /^GET_(?:QUEUE|JOBS?|RUN|SERVICES?)$/.test(type)
   const waitedMs = isExplained ? [...waits.values()].map((each) => cx.now() - each.submittedMs) : []
   const afterKeptRooms = () => {
@@ -236,7 +240,7 @@ function withFacts(state: PlacementState, call: WorkCall, then: () => void): voi
     else then()
   }
   if (waitedMs.some((ms) => ms >= KEPT_AFTER_MS))
-    keptRooms.whenFresh(driver.frameworkId, afterKeptRooms)
+    whenSurveyed(state, false, () => keptRooms.whenFresh(driver.frameworkId, afterKeptRooms))
   else then()
 }
 

@@ -73,12 +73,6 @@ export function colocationsAfter(
   return new Colocations(state, [...others, ...changed])
 }
 
-/** Whether the warnings need a survey of the agents. */
-export function hasTies(documents: WorkloadDocuments): boolean {
-  const all = [...Object.values(documents.service), ...Object.values(documents.job)]
-  return all.some(({ place }) => place.same_host !== undefined) || mountsIn(documents).length > 0
-}
-
 /**
  * About the writes that documents add beside writes by other services, which may be the same
  * service under a former name. Documents that are applied together share on purpose.

@@ -16,7 +16,6 @@
 import { addAmounts, amountsIn, atLeastNothing } from '../../../src/workloads/fit/amounts.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { PendingTask, TaskGroup } from '../core/groups.ts'
-import { lackOf, type Misfit } from '../core/reasons.ts'
 import { topRoleOf } from '../core/roles.ts'
 import { tieOf } from '../data/ties.ts'
 import { FirstHosts } from './colocated-host.ts'
@@ -116,15 +115,14 @@ export class Assignment implements Placer {
       const usable = isDriver ? this.#admittedForDriver(waiter, tied) : tied
       const request = progress.request(pendingTask)
       // If an equal task has fitted no offer of this pool, this task need not search again.
-      const known = usable.rejections.size > 0 && usable.rejections.get(kindOf(group, request))
-      if (known) {
-        if (!progress.hasFailed) this.#failed(waiter, known)
+      if (usable.rejections.size > 0 && usable.rejections.has(kindOf(group, request))) {
+        this.#failed(waiter, usable)
         if (progress.skipUnplaced()) continue
         return 'blocked'
       }
       const want = progress.want(request)
       const fitsQuotas = gate.fitsQuotas(want)
-      const isOpen = (each: RemainingOffer) => fitsQuotas && !withheldFrom(want, each, gate)
+      const isOpen = (each: RemainingOffer) => fitsQuotas && !isWithheld(want, each, gate)
       const search = progress.searchFor(usable, request, this.#free)
       const avoided = request.binding?.used ? [] : (group.agentsToAvoid?.(pendingTask) ?? [])
       const without = (ids: readonly string[]) =>
@@ -141,7 +139,7 @@ export class Assignment implements Placer {
         continue
       }
       if (best === undefined) {
-        if (!progress.hasFailed) this.#failedIn(usable, want, gate)
+        if (!progress.hasFailed) this.#failedIn(usable, want)
         if (progress.skipUnplaced()) continue
         return 'blocked'
       }
@@ -156,7 +154,6 @@ export class Assignment implements Placer {
       // The remaining tasks need to see all agents again.
       if (spreadingOf(waiter, nowMs) !== undefined) this.revived.add(roleOf(best))
       noteLaunch(waiter, patienceMs, nowMs)
-      if (!progress.hasFailed) this.#state.placementFailures.delete(group.name)
       delete waiter.wait.avoidsHost
       const placed = this.#pools.place(best, request)
       this.#launch({ group, pendingTask, placed }, want, gate)
@@ -233,25 +230,19 @@ export class Assignment implements Placer {
     const { group } = waiter
     const progress = this.#progressOf(waiter)
     const usable = this.#pools.usableFor(waiter)
-    const reasons = new Map<string, Misfit>()
     for (const pendingTask of group.pending) {
       if (progress.placed === most) return 'more'
       const request = progress.request(pendingTask)
       const want = progress.want(request)
       const own = usable.onAgent(pendingTask.agentId ?? '')
       const best = new OfferSearch(own, request).best(
-        (each) => gate.fitsQuotas(want) && !withheldFrom(want, each, gate),
+        (each) => gate.fitsQuotas(want) && !isWithheld(want, each, gate),
       )
-      if (best === undefined)
-        for (const [host, why] of reasonsIn(own, want, gate)) reasons.set(host, why)
-      else {
-        this.#state.placementFailures.delete(group.name)
+      if (best === undefined) this.#failed(waiter, own)
+      else
         this.#launch({ group, pendingTask, placed: this.#pools.place(best, request) }, want, gate)
-      }
     }
-    if (progress.placed === group.pending.length) return 'done'
-    this.#failed(waiter, reasons)
-    return 'blocked'
+    return progress.placed === group.pending.length ? 'done' : 'blocked'
   }
 
   /**
@@ -277,11 +268,10 @@ export class Assignment implements Placer {
         offers.map((each) => allowedPartOf(want, each, gate)),
       )
     const others = usable.offers.filter(({ offer }) => !avoided.has(offer.agent_id.value))
-    const preferred = attempt(others)
-    const takesAny = preferred instanceof Map && others.length < usable.offers.length
-    const trial = takesAny ? attempt(usable.offers) : preferred
-    if (trial instanceof Map) {
-      this.#failed(waiter, trial)
+    const trial =
+      attempt(others) ?? (others.length < usable.offers.length ? attempt(usable.offers) : undefined)
+    if (trial === undefined) {
+      this.#failed(waiter, usable)
       return 'blocked'
     }
     const byOffer = new Map(usable.offers.map((each) => [each.offer, each]))
@@ -292,28 +282,21 @@ export class Assignment implements Placer {
       const placed = this.#pools.place(chosen[at] as RemainingOffer, progress.request(pendingTask))
       return { group, pendingTask, placed }
     })
-    this.#state.placementFailures.delete(group.name)
     const peers = peersOf(launches)
     for (const launch of launches) this.#launch({ ...launch, peers }, want, gate)
     return 'done'
   }
 
-  #failedIn(pool: OfferPool, want: Want, gate: Gate): void {
-    const reasons = reasonsIn(pool, want, gate)
+  #failedIn(pool: OfferPool, { waiter, request }: Want): void {
     // Only a task that fits no offer at all is remembered for equal tasks. What the gate withholds
     // differs from waiter to waiter.
-    if (pool.fitting(want.request).length === 0)
-      pool.rejections.set(kindOf(want.waiter.group, want.request), reasons)
-    this.#failed(want.waiter, reasons)
+    if (pool.fitting(request).length === 0) pool.rejections.add(kindOf(waiter.group, request))
+    this.#failed(waiter, pool)
   }
 
-  #failed(waiter: Waiter, reasons: ReadonlyMap<string, Misfit>): void {
-    const state = this.#state
-    if (reasons.size === 0) return
-    state.placementFailures.set(waiter.group.name, reasons)
-    // The explanation for users needs the role's quota, or it would blame the agents for a limit
-    // (failures.ts).
-    if (waiter.role !== '*') state.surveyor.keepFresh()
+  /** The quota of a named role may have cut the offers, and only a survey tells. */
+  #failed({ role }: Waiter, { offers }: OfferPool): void {
+    if (offers.length > 0 && role !== '*') this.#state.surveyor.keepFresh()
   }
 
   #progressOf(waiter: Waiter): GroupProgress {
@@ -325,17 +308,16 @@ export class Assignment implements Placer {
 }
 
 /**
- * What the task lacks on the offer's agent because of earlier claims and reservations. Undefined if
- * the task lacks nothing. If the gate leaves 2 cpus, a task of 3 lacks cpus, however large the
- * offer is.
+ * Whether earlier claims and reservations leave too little on the offer's agent. If the gate leaves
+ * 2 cpus, a task of 3 does not fit, however large the offer is.
  */
-function withheldFrom(want: Want, candidate: RemainingOffer, gate: Gate): Misfit | undefined {
+function isWithheld(want: Want, candidate: RemainingOffer, gate: Gate): boolean {
   const left = gate.leftOn(want, candidate.offer.agent_id.value)
-  if (left === undefined) return undefined
+  if (left === undefined) return false
   const { request } = want
   const mayBorrow = request.isSpare && candidate.placementFailure(request) === undefined
   const { size } = mayBorrow ? asPlaced(want, candidate.copy().take(request)) : want
-  return lackOf(lackingIn(left, size))
+  return lackingIn(left, size).length > 0
 }
 
 /**
@@ -353,11 +335,6 @@ function allowedPartOf(want: Want, candidate: RemainingOffer, gate: Gate): Remai
   const left = gate.leftOn(want, candidate.offer.agent_id.value)
   if (left !== undefined) copy.occupy(atLeastNothing(addAmounts(copy.amounts(), left, -1)), [])
   return copy
-}
-
-/** By host name: why the task does not get the offer of that host. */
-function reasonsIn(pool: OfferPool, want: Want, gate: Gate): Map<string, Misfit> {
-  return pool.reasonsFor(want.request, (each) => withheldFrom(want, each, gate))
 }
 
 /**

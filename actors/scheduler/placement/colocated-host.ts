@@ -9,9 +9,9 @@
  */
 import { qualifyName, roleOfName } from '../../../protocol/work/names.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+import type { Obstacle } from '../../../src/workloads/fit/obstacles.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { TaskGroup } from '../core/groups.ts'
-import type { Misfit } from '../core/reasons.ts'
 import type { Colocation, Member } from '../data/colocation.ts'
 import type { DataState } from '../data/state.ts'
 import type { Host } from '../data/subjects.ts'
@@ -34,9 +34,9 @@ export function tryMembers(
   members: readonly Member[],
   room: RemainingOffer,
   isPlaced?: (member: Member, index: number) => boolean,
-): Map<Member, Misfit> {
+): Map<Member, Obstacle> {
   const agentId = room.offer.agent_id.value
-  const unfit = new Map<Member, Misfit>()
+  const unfit = new Map<Member, Obstacle>()
   for (const member of members) {
     const { name, template, place, tasks, homes } = member
     const there = tasks.filter(({ agent_id }) => agent_id === agentId)

@@ -3,8 +3,7 @@
  * Nothing here affects where a task is placed.
  *
  * The explanations come from four sources:
- * - `placementFailures` has the *misfits*: for each host that has made an offer, why the next task
- *   did not fit;
+ * - a trial (trial.ts) says for each agent why the next task does not fit;
  * - the queue's last `decision` has the *reservations*: room that is set aside for a group while
  *   running tasks free it;
  * - `keptRooms` has the room that the master keeps for the scheduler's tasks against other
@@ -15,41 +14,48 @@
  * agents with 8 gets `FITS_NOWHERE`, and not a list of what each agent lacks.
  */
 
-import type { AgentState, Resource } from '../../../protocol/v1/index.ts'
+import type { Offer } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
+import { defined } from '../../../src/base/defined.ts'
 import { reservationRole } from '../../../src/resources/index.ts'
 import {
   AMOUNT_NAMES,
   type Amounts,
   addAmounts,
-  amountsIn,
   atLeastNothing,
   excessOf,
   type SomeAmounts,
   toAmounts,
 } from '../../../src/workloads/fit/amounts.ts'
+import { SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+import {
+  idleMetricText,
+  type Metric,
+  metricText,
+  obstacleText,
+  quantityText,
+  shortageOf,
+  shortageText,
+} from '../../../src/workloads/fit/obstacles.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
-import { nextTemplateOf, type PendingTask, type TaskGroup } from '../core/groups.ts'
+import { nextTemplateOf, type PendingTask, siblingsOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { rolesOfName, topRoleOf } from '../core/roles.ts'
+import { type ClusterSurvey, OUTDATED_MS, type SurveyedAgent } from '../core/survey.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { DataState } from '../data/state.ts'
 import { holderText } from '../data/subjects.ts'
-import { type Tie, tieOf } from '../data/ties.ts'
+import { barredAgents, storageNeeds, type Tie, tieOf } from '../data/ties.ts'
 import { explainObstacle } from '../data/watch.ts'
 import type { SeesFramework } from './held-offers.ts'
+import { KEPT_AFTER_MS } from './kept-rooms.ts'
 import { capacityOf } from './queue/capacity.ts'
 import { explainBarrier, explainKeptRoom, explainReservation } from './reserved.ts'
-import { REASONS_MAX } from './search.ts'
 import type { PlacementState } from './state.ts'
-import { type ClusterSurvey, OUTDATED_MS } from './survey.ts'
-import { fullHosts, whyNeverFits } from './unfit-hosts.ts'
-
-/** The most hosts or causes that a message lists. */
-const LISTED_MAX = 5
+import { type Question, trialsOf } from './trial.ts'
 
 /**
  * Why the group's tasks have not been placed. The first of these that applies is the only reason:
@@ -67,23 +73,23 @@ export function explainPlacementFailure(
   const refusal = roles.refusals.get(rolesOfName(roles, group).main)
   if (refusal !== undefined)
     return [because('ROLE_REFUSED', `the masters refuse its role: ${refusal}`)]
+  const waiting = waits.get(group)?.group
   const only =
     state.excluded.get(group) ??
     waits.get(group)?.lack ??
     explainTie(state, group) ??
-    explainInfeasible(state, group)
+    (waiting && explainNeverFits(state, waiting))
   if (only !== undefined) return [only]
-  const waiting = waits.get(group)?.group
-  return [waiting && heldOffers.explain(waiting, sees), lackOfRoom(state, group)].filter(
+  if (waiting === undefined) return []
+  return [heldOffers.explain(waiting, sees), lackOfRoom(state, waiting)].filter(
     (each) => each !== undefined,
   )
 }
 
 /**
  * All reasons why a group waits. If room is kept or reserved for the group, that comes first. Next
- * is the first of these that applies: its data is away, it fits nowhere, its quota is reached, or
- * the result of `explainPlacementFailure`. If room is set aside for other work, the reasons say so
- * too.
+ * is the first of these that applies: its data is away, its quota is reached although it would fit,
+ * or the result of `explainPlacementFailure`. If room is set aside for other work, they say so too.
  */
 export function explainWait(
   state: PlacementState,
@@ -91,7 +97,8 @@ export function explainWait(
   sees?: SeesFramework,
 ): Reason[] {
   const first =
-    explainAbsentData(state, group) ?? explainNeverFits(state, group) ?? explainQuota(state, group)
+    explainAbsentData(state, group) ??
+    (neverFits(state, group) ? undefined : explainQuota(state, group))
   const reasons = first ? [first] : explainPlacementFailure(state, group.name, sees)
   const reserved = group.together ? undefined : explainReservation(state, group)
   const kept = explainKeptRoom(state, group) ?? reserved
@@ -106,119 +113,134 @@ export function explainWait(
   const others = reasons.filter(({ code }) => code !== 'NO_ROOM')
   if (keptLimit !== undefined && !others.some(({ code }) => code === 'QUEUED_BEHIND'))
     return [...others, keptLimit]
+  // The trial has found room, but that room is not for this group.
+  if (reasons.length === 0) reasons.push(because('NO_ROOM', 'no agent fits now'))
   const reworded = reword((message) => `${message} (some resources are kept for a larger task)`)
   if (obstacle === undefined || others.length > 0) return reworded
   return [...reworded, explainBarrier(obstacle.reservation, group.name)]
 }
 
+function questionOf({ workloads }: PlacementState, group: TaskGroup): Question {
+  const { name, record, place, together, pending } = group
+  const isSpare = workloads.get(record)?.rank === 0
+  return {
+    name,
+    place,
+    isSpare,
+    template: nextTemplateOf(group),
+    count: together ? pending.length : 1,
+  }
+}
+
+/** Why the group's next task, or its whole gang, has no room now. Undefined if it has. */
+export function metricOf(state: PlacementState, group: TaskGroup): Metric | undefined {
+  const { data, failingHosts, surveyor } = state
+  const [task] = group.pending
+  if (task === undefined) return undefined
+  surveyor.keepFresh(OUTDATED_MS)
+  const question = questionOf(state, group)
+  const { binding } = task
+  const tie = tieOf(data, group, task)
+  const role = rolesOfName(state.roles, group.name).main
+  const avoided = state.waits.get(group.name)?.avoidsHost
+    ? [...failingHosts.barred(role, group.members), ...(group.agentsToAvoid?.(task) ?? [])]
+    : []
+  const byData = barredAgents(data, group.record, question.template)
+  const barred = (offer: Offer) =>
+    avoided.includes(offer.agent_id.value) ? 'tasks have failed there' : byData?.(offer)
+  const isCounted = group.members.length > 0 && Object.keys(group.place.max_per).length > 0
+  const own = defined({
+    binding,
+    agentId: binding?.used ? binding.agent_id : (tie?.host?.agent_id ?? task.agentId),
+    storage: tie && storageNeeds(data, group.name, question.template),
+    barred: avoided.length > 0 ? barred : byData,
+    counts: isCounted ? SpreadCounts.ofTasks(siblingsOf(group)) : undefined,
+  })
+  const isPlain = Object.keys(own).length === 0
+  return trialsOf(state)?.metric('free', isPlain ? question : { ...question, own })
+}
+
 /**
- * Finds groups that fit nowhere for a cause that the master's check (feasibility.ts) cannot see. A
- * group with an unreachable task is left out, because the agent of that task may come back.
+ * Why no agent could run the group even if it were idle. The master's check (feasibility.ts) knows
+ * the present agents and the quotas, but not storage, features and all rules of `place`.
  */
-function explainNeverFits(state: PlacementState, group: TaskGroup): Reason | undefined {
-  const isKnown = state.feasibility.reasons.has(group.name) || !state.waits.has(group.name)
-  const why = isKnown || group.members.some(isUnreachable) ? undefined : whyNeverFits(state, group)
-  return why === undefined ? undefined : because('FITS_NOWHERE', `fits nowhere: ${why}`)
+function neverFits(state: PlacementState, group: TaskGroup): string | undefined {
+  const ofMaster = state.feasibility.reasons.get(group.name)
+  const { beganMs = Number.POSITIVE_INFINITY } = state.waits.get(group.name) ?? {}
+  // The survey may be older than a new wait, and an inactive agent may come back.
+  const isCertain =
+    state.cx.monotonic() - beganMs >= KEPT_AFTER_MS &&
+    state.surveyor.last?.inactive.size === 0 &&
+    !group.members.some(isUnreachable) &&
+    !group.pending[0]?.binding?.used
+  if (ofMaster === undefined && !isCertain) return undefined
+  const metric = trialsOf(state)?.metric('idle', questionOf(state, group))
+  return metric === undefined ? ofMaster : idleMetricText(metric)
 }
 
 function isUnreachable({ state }: TaskRecord): boolean {
   return state === 'unreachable'
 }
 
-/** Undefined unless the master has said that no agent can ever run the group's task. */
-function explainInfeasible(state: PlacementState, group: string): Reason | undefined {
-  const never = state.feasibility.reasons.get(group)
+function explainNeverFits(state: PlacementState, group: TaskGroup): Reason | undefined {
+  const never = neverFits(state, group)
   if (never === undefined) return undefined
   // The master's check ignores unreachable agents, so the group may fit again when its agent
   // returns.
-  const { host } = state.waits.get(group)?.group.members.find(isUnreachable) ?? {}
-  if (host !== undefined)
-    return because('NO_ROOM', `${host} is unreachable, and no other agent suits it`, { host })
-  // `never` already names the amounts that are lacking, so only other causes are added.
-  const misfits = [...(state.placementFailures.get(group)?.values() ?? [])]
-  const causes = [...new Set(misfits.flatMap(({ text, lacks }) => (lacks ? [] : text)))]
-  const listed = causes.length > 0 ? ` (${causes.slice(0, LISTED_MAX).join('; ')})` : ''
-  return because('FITS_NOWHERE', `fits nowhere: ${never}${listed}`)
+  const { host } = group.members.find(isUnreachable) ?? {}
+  return host === undefined
+    ? because('FITS_NOWHERE', `fits nowhere: ${never}`)
+    : because('NO_ROOM', `${host} is unreachable, and no other agent suits it`, { host })
 }
 
 /**
- * Lists what each host lacks. With misfits on 7 hosts, the message has the first 5 and "2 more". A
- * gang with a reservation, and work that is blocked by such a gang, are told of the reservation
- * instead.
+ * Lists what each host lacks. A gang with a reservation, and work that is blocked by such a gang,
+ * are told of the reservation instead.
  */
-function lackOfRoom(state: PlacementState, group: string): Reason | undefined {
-  const { placementFailures, decision, waits } = state
-  const wait = waits.get(group)
-  const own = wait?.group.together ? explainReservation(state, wait.group) : undefined
+function lackOfRoom(state: PlacementState, group: TaskGroup): Reason | undefined {
+  const wait = state.waits.get(group.name)
+  const own = group.together ? explainReservation(state, group) : undefined
   if (own !== undefined) return own
-  const { obstacle } = (wait && decision.entries.get(wait)) ?? {}
+  const { obstacle } = (wait && state.decision.entries.get(wait)) ?? {}
   if (obstacle?.reservation.want.waiter.group.together)
-    return explainBarrier(obstacle.reservation, group)
-  const { binding } = waits.get(group)?.group.pending[0] ?? {}
-  const misfits = [...(placementFailures.get(group) ?? [])]
-  // An instance with data can run only on the host of its data, so the other hosts do not matter.
-  const relevant = binding?.used ? misfits.filter(([host]) => host === binding.host) : misfits
-  const all = relevant.map(([host, why]) => `${host}: ${why.text}`).sort()
-  // A host that is full or down makes no offer, and so has no misfit. The message says so, or a
-  // reader would think that the listed hosts are the only ones.
-  if (binding?.used && relevant.length === 0 && misfits.length > 0)
-    all.push(`${binding.host}, which has its data, has offered no resources`)
-  else if (
-    !binding?.used &&
-    all.length > 0 &&
-    all.length < LISTED_MAX &&
-    relevant.every(([, why]) => !why.lacks)
-  )
-    all.push('no other agent has offered resources')
-  const full = wait && !binding?.used ? fullHosts(state, wait.group, new Map(relevant)) : []
-  all.unshift(...full.map(([host, why]) => `${host}: ${why.text}`).sort())
-  if (waits.get(group)?.avoidsHost) all.unshift('it avoids a host where tasks have failed')
-  if (all.length === 0) return undefined
-  const others = `${all.length >= REASONS_MAX ? 'at least ' : ''}${all.length - LISTED_MAX} more`
-  const listed = all.length > LISTED_MAX ? [...all.slice(0, LISTED_MAX), others] : all
-  const cause = causeOfSmallOffers(state, group)
-  return because('NO_ROOM', `no agent fits now; ${listed.join('; ')}${cause ? ` (${cause})` : ''}`)
+    return explainBarrier(obstacle.reservation, group.name)
+  const metric = metricOf(state, group)
+  const survey = state.surveyor.last
+  if (survey === undefined) return undefined
+  const { template, count } = questionOf(state, group)
+  const top = topRoleOf(rolesOfName(state.roles, group.name).main)
+  const wanted = toAmounts(launchAmounts(template), count)
+  const lack = metric ? metricText(metric) : keptForGuarantees(state, survey, top, wanted)
+  if (lack === undefined) return undefined
+  const avoids = wait?.avoidsHost ? 'it avoids a host where tasks have failed; ' : ''
+  const cause = shortageByGuarantees(survey, top, wanted)
+  return because('NO_ROOM', `no agent fits now; ${avoids}${lack}${cause ? ` (${cause})` : ''}`)
 }
 
 /**
- * Explains offers that the master has cut down because of a quota. Undefined unless a host has free
- * what its offer lacked.
- *
- * Example: a task needs 4 cpus, and a host with 8 free cpus has offered 2. Either the role's limit
- * leaves less than 4, or the master holds the rest back for another role's unused guarantee.
+ * Undefined unless the master holds back free room for the unused guarantees of other roles. With 8
+ * free cpus and an unused guarantee of 6, a task of 4 gets no offer.
  */
-function causeOfSmallOffers(
-  { placementFailures, waits, surveyor, roles }: PlacementState,
-  name: string,
+function keptForGuarantees(
+  state: PlacementState,
+  survey: ClusterSurvey,
+  top: string,
+  wanted: Amounts,
 ): string | undefined {
-  const { group } = waits.get(name) ?? {}
-  const survey = surveyor.isFresh(OUTDATED_MS) ? surveyor.last : undefined
-  if (group === undefined || survey === undefined) return undefined
-  const wanted = toAmounts(launchAmounts(nextTemplateOf(group)))
-  const unreserved = (all: readonly Resource[] = []) =>
-    amountsIn(all.filter(({ reservations = [] }) => reservations.length === 0))
-  const withheld = new Set(
-    survey.agents.flatMap(({ agent_info, total_resources, allocated_resources }) => {
-      const { lacks } = placementFailures.get(name)?.get(agent_info.hostname) ?? {}
-      if (lacks === undefined) return []
-      const free = addAmounts(unreserved(total_resources), unreserved(allocated_resources), -1)
-      const hasRoom = excessOf(wanted, free) === undefined
-      return hasRoom ? AMOUNT_NAMES.filter((each) => lacks.includes(each)) : []
-    }),
+  const unused = [...survey.guarantees].flatMap(([role, all]) =>
+    role === top ? [] : atLeastNothing(addAmounts(toAmounts(all), consumedBy(state, role), -1)),
   )
-  const top = topRoleOf(rolesOfName(roles, name).main)
-  const count = group.together ? group.pending.length : 1
-  for (const each of withheld) {
-    const usedBy = (role: string) => survey.consumed.get(role)?.[each] ?? 0
-    const after = { [each]: usedBy(top) + count * wanted[each] }
-    if (excessOf(after, survey.limits.get(top) ?? {}) !== undefined)
-      return `in what the quota of ${top} lets agents offer`
-    const isOwed = [...survey.guarantees].some(
-      ([role, amounts]) => role !== top && (amounts[each] ?? 0) > usedBy(role),
-    )
-    if (isOwed) return 'the rest is kept for the guarantees of other roles'
-  }
-  return shortageByGuarantees(survey, top, toAmounts(wanted, count))
+  if (unused.length === 0) return undefined
+  const free = addAmounts({ ...capacityOf(survey).size }, state.books.all.used, -1)
+  const left: Partial<Amounts> = {}
+  for (const name of AMOUNT_NAMES)
+    for (const each of unused)
+      if (each[name] > 0) left[name] = (left[name] ?? free[name]) - each[name]
+  const shortage = shortageOf(wanted, left)
+  return (
+    shortage &&
+    `the cluster ${obstacleText(shortage)}: the rest is kept for the guarantees of other roles`
+  )
 }
 
 /**
@@ -234,7 +256,7 @@ function shortageByGuarantees(
   for (const [role, amounts] of survey.guarantees) if (role !== top) addAmounts(left, amounts, -1)
   const name = excessOf(wanted, survey.total) ? undefined : excessOf(wanted, atLeastNothing(left))
   if (name === undefined) return undefined
-  return `the guarantees of other roles leave only ${amountText(Math.max(0, left[name]), name)}`
+  return `the guarantees of other roles leave only ${quantityText(name, Math.max(0, left[name]))}`
 }
 
 /**
@@ -263,7 +285,7 @@ export function explainQuota(state: PlacementState, group: TaskGroup): Reason | 
   const mayBorrow = state.workloads.get(group.record)?.rank === 0 && hasRevocable(surveyor.last)
   const adds = group.pending[0]?.binding === undefined && !mayBorrow
   const excess =
-    byTasks ?? (adds ? excessOf(addAmounts(consumed, template, count), limits) : undefined)
+    byTasks ?? (adds ? excessOf(addAmounts({ ...consumed }, template, count), limits) : undefined)
   if (excess === undefined) return undefined
   // The message names that other use if it is the cause. For a gang it does so whenever there is
   // such use, because the gang may not fit beside it even after all tasks have ended.
@@ -271,7 +293,18 @@ export function explainQuota(state: PlacementState, group: TaskGroup): Reason | 
   const others = byTasks && !hasIdle ? '' : ', including its idle reservations and other frameworks'
   const hasVolumes = excess === 'disk' && storage > 0 && hasStorage(surveyor.last, top)
   const volumes = hasVolumes ? ', including all its volumes, used or not' : ''
-  return because('QUOTA_REACHED', limitText(top, limits, excess) + (others || volumes))
+  const fresh = excess === 'disk' ? storage : 0
+  const taken = byTasks ? used[excess] - fresh : consumed[excess]
+  const free = Math.max(0, (limits[excess] ?? 0) - taken)
+  const shortage = shortageText({
+    name: excess,
+    wanted: count * toAmounts(template)[excess] + fresh,
+    free,
+  })
+  return because(
+    'QUOTA_REACHED',
+    `${limitText(top, limits, excess)}${others || volumes} (${shortage})`,
+  )
 }
 
 function hasStorage(survey: ClusterSurvey | undefined, top: string): boolean {
@@ -302,23 +335,19 @@ function explainKeptLimit(state: PlacementState, group: TaskGroup): Reason | und
  * What counts in the quota of a top-level role now. The master's own figure is not used as it is,
  * because that figure includes the role's unanswered offers.
  */
-function consumedBy({ books, surveyor: { last } }: PlacementState, top: string): Amounts {
+export function consumedBy({ books, surveyor: { last } }: PlacementState, top: string): Amounts {
   const others = last && capacityOf(last).consumedByOthers.get(top)
   return addAmounts(toAmounts(others ?? {}), books.byTopRole.get(top)?.used ?? {})
 }
 
 function hasRevocable(survey: ClusterSurvey | undefined): boolean {
-  const offers = ({ total_resources = [] }: AgentState) =>
+  const offers = ({ total_resources = [] }: SurveyedAgent) =>
     total_resources.some(({ revocable }) => revocable)
   return survey?.agents.some(offers) === true
 }
 
 function limitText(top: string, limits: SomeAmounts, name: keyof Amounts): string {
-  return `the quota of ${top} limits it to ${amountText(limits[name] ?? 0, name)}`
-}
-
-function amountText(amount: number, name: keyof Amounts): string {
-  return `${Number(amount.toFixed(3))} ${name === 'mem' || name === 'disk' ? `MB of ${name}` : name}`
+  return `the quota of ${top} limits it to ${quantityText(name, limits[name] ?? 0)}`
 }
 
 /** The total size of the volumes that the group's next task must create, MB. */
@@ -349,7 +378,8 @@ function explainTie(state: PlacementState, name: string): Reason | undefined {
   const absent = explainAbsentData(state, group)
   if (absent !== undefined) return absent
   const { host } = tie.host
-  const why = state.placementFailures.get(name)?.get(host)?.text ?? 'has offered no resources'
+  const { obstacle } = metricOf(state, group)?.hosts[0] ?? {}
+  const why = obstacle ? obstacleText(obstacle) : 'has offered no resources'
   const text = `must run on ${host}, ${causeOf(tie, group)}; ${host}: ${why}`
   const { path } = tie
   if (path === undefined) return because('TIED_TO_HOST', text, { host })

@@ -53,11 +53,10 @@ export function checkFeasibility(
  * job is created again or a run is retried.
  */
 function forgetEndedGroups(state: PlacementState): void {
-  const { feasibility, placementFailures } = state
-  if (feasibility.reasons.size + placementFailures.size === 0) return
+  const { reasons } = state.feasibility
+  if (reasons.size === 0) return
   const names = new Set(groupsOf(state).map(({ name }) => name))
-  for (const reasons of [feasibility.reasons, placementFailures])
-    for (const name of reasons.keys()) if (!names.has(name)) reasons.delete(name)
+  for (const name of reasons.keys()) if (!names.has(name)) reasons.delete(name)
 }
 
 export function onUnsatisfiable(

@@ -20,12 +20,12 @@ import { type Amounts, amountsIn, type SomeAmounts } from '../../../src/workload
 import { attributeOf, placesOf } from '../../../src/workloads/fit/attributes.ts'
 import type { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { type Feature, featuresOf, missingInOffer } from '../../../src/workloads/fit/features.ts'
+import { type Obstacle, shortageIn } from '../../../src/workloads/fit/obstacles.ts'
 import { hostPorts, wantedPorts } from '../../../src/workloads/network.ts'
 import { launchAmounts, partsOf } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { VolumeBinding } from '../core/groups.ts'
-import { lackOf, type Misfit } from '../core/reasons.ts'
 import { bindingFailure, bindingIdOf, bindVolumes } from '../data/volumes/bindings.ts'
 import { NamedVolumes, type StorageNeed, type TakenStorage } from '../data/volumes/named.ts'
 import type { PortsToLeave } from './host-ports.ts'
@@ -121,25 +121,24 @@ export class RemainingOffer {
    * The first reason why the task does not fit, or undefined if the task fits. The offer stays as
    * it is.
    */
-  placementFailure(request: PlacementRequest): Misfit | undefined {
+  placementFailure(request: PlacementRequest): Obstacle | undefined {
     const { template, features, constraints, counts, binding, isSpare, agentId } = request
     if (agentId !== undefined && agentId !== this.offer.agent_id.value)
-      return { text: 'is another host' }
-    const text =
-      constraints.broken(this, counts) ??
-      request.barred?.(this.offer) ??
-      (features?.length ? missingInOffer(this.offer, features) : undefined)
-    if (text !== undefined) return { text }
+      return { kind: 'other_host' }
+    const rule = constraints.broken(this, counts)
+    if (rule !== undefined) return rule
+    const reason = request.barred?.(this.offer)
+    if (reason !== undefined) return { kind: 'barred', reason }
+    const feature = features?.length ? missingInOffer(this.offer, features) : undefined
+    if (feature !== undefined) return feature
     const rest = request.storage?.length ? this.copy() : this
     const storage = rest.#takeStorageFor(request)
-    if (storage !== undefined && 'text' in storage) return storage
-    const lack =
+    if (storage !== undefined && 'kind' in storage) return storage
+    const shortage =
       ownStorage(template) === undefined
-        ? lackOf(rest.#room.lacks(amountsOf(template, isSpare)))
+        ? shortageIn(rest.#room, amountsOf(template, isSpare))
         : bindingFailure(template, binding, this.offer, rest.#room)
-    if (lack !== undefined) return lack
-    const ofPorts = this.#portProblem(wantedPorts(template.ports))
-    return ofPorts === undefined ? undefined : { text: ofPorts, isAboutPorts: true }
+    return shortage ?? this.#portProblem(wantedPorts(template.ports))
   }
 
   /**
@@ -147,25 +146,24 @@ export class RemainingOffer {
    * ports to other teams (host-ports.ts): with 10 free ports of which 8 are for others, a task gets
    * 2, but not 3.
    */
-  #portProblem(wanted: readonly number[]): string | undefined {
+  #portProblem(wanted: readonly number[]): Obstacle | undefined {
     if (wanted.length === 0) return undefined
     const taken = wanted.find(
       (port) => port > 0 && !this.#ports.some(({ free }) => inRanges(free, port)),
     )
-    if (taken !== undefined) return `port ${taken} is not free`
+    if (taken !== undefined) return { kind: 'port', port: taken }
     const free = countOf(this.#ports)
-    if (free < wanted.length) return 'too few free ports'
     this.#portsForOthers ??= this.#portsToLeave?.(this.offer, countOf(portsOf(this.offer))) ?? 0
-    return free - this.#portsForOthers < wanted.length
-      ? `the last ${this.#portsForOthers} free ports are kept for other teams`
-      : undefined
+    if (free - this.#portsForOthers >= wanted.length) return undefined
+    const kept = free < wanted.length ? 0 : this.#portsForOthers
+    return { kind: 'ports', wanted: wanted.length, free, kept }
   }
 
   /**
    * Takes named storage out of the offer. On failure the result is the reason, and this object must
    * not be used again, because a part may have been taken.
    */
-  takeStorage(needs: readonly StorageNeed[], isGroup = false): TakenStorage | Misfit {
+  takeStorage(needs: readonly StorageNeed[], isGroup = false): TakenStorage | Obstacle {
     this.#named ??= new NamedVolumes(this.offer)
     return this.#named.take(needs, this.#room, isGroup)
   }
@@ -174,7 +172,7 @@ export class RemainingOffer {
     storage,
     template,
     isTrial,
-  }: PlacementRequest): TakenStorage | Misfit | undefined {
+  }: PlacementRequest): TakenStorage | Obstacle | undefined {
     if (!storage?.length) return undefined
     return this.takeStorage(storage, isTrial !== true && partsOf(template).length > 0)
   }

@@ -58,7 +58,6 @@ export function createPlacement(
     restarts: [],
     knowsGpus: false,
     excluded: new Map(),
-    placementFailures: new Map(),
     feasibility: { reasons: new Map(), nextCheckMs: 0 },
     servedMs: new Map(),
   }
@@ -130,7 +129,6 @@ export function onSubscribed({ offers, isRevived }: PlacementState, isNew: boole
  */
 export function forgetPlan(state: PlacementState, record: string): void {
   for (const { name } of state.plans.get(record)?.groups ?? []) {
-    state.placementFailures.delete(name)
     state.feasibility.reasons.delete(name)
     state.waits.delete(name)
   }

@@ -15,15 +15,11 @@
  */
 
 import { usesStorage } from '../../../src/workloads/storage.ts'
-import type { Misfit } from '../core/reasons.ts'
 import { canBind } from '../data/volumes/bindings.ts'
 import type { Placement, PlacementRequest, RemainingOffer } from './fit.ts'
 
 type Offers = readonly RemainingOffer[]
 type Test = (candidate: RemainingOffer) => boolean
-
-/** The most hosts for which the reasons are stored when a group does not fit. */
-export const REASONS_MAX = 1000
 
 /** A set of offers, with the indexes that all searches in those offers share. */
 export class OfferPool {
@@ -31,11 +27,8 @@ export class OfferPool {
   readonly hasGpus: boolean
   /** The offers that have tasks. Each is a list of its own, because a `Round` takes lists. */
   readonly used: Offers[]
-  /**
-   * By kind of task (`kindOf` in assign.ts), and then by host: why that kind fits none of the
-   * offers.
-   */
-  readonly rejections = new Map<string, ReadonlyMap<string, Misfit>>()
+  /** The kinds of task (`kindOf` in assign.ts) that fit none of the offers. */
+  readonly rejections = new Set<string>()
   readonly #byAttribute = new Map<string, readonly Offers[]>()
   #members: ReadonlySet<RemainingOffer> | undefined
   #byAgent: ReadonlyMap<string, Offers> | undefined
@@ -74,24 +67,6 @@ export class OfferPool {
     return this.offers.filter(
       (each) => isEligible(request, each) && each.placementFailure(request) === undefined,
     )
-  }
-
-  /**
-   * By host name: why the task does not get that host's offer.
-   * @param withheldFrom why the task may not take an offer that it fits
-   */
-  reasonsFor(
-    request: PlacementRequest,
-    withheldFrom?: (candidate: RemainingOffer) => Misfit | undefined,
-  ): Map<string, Misfit> {
-    const reasons = new Map<string, Misfit>()
-    for (const each of this.offers) {
-      if (reasons.size === REASONS_MAX) break
-      if (!isEligible(request, each)) continue
-      const why = each.placementFailure(request) ?? withheldFrom?.(each)
-      if (why !== undefined) reasons.set(each.offer.hostname, why)
-    }
-    return reasons
   }
 }
 
@@ -233,14 +208,11 @@ export function placeOn(
   return placed
 }
 
-/**
- * Places all tasks of one group, and uses up `candidates` in doing so. If one task fits nowhere,
- * the result is the reason for each host instead.
- */
+/** Places all tasks of one group, and uses up `candidates`. Undefined if one task fits nowhere. */
 export function placeAll(
   requests: Iterable<PlacementRequest>,
   candidates: Offers,
-): Placement[] | Map<string, Misfit> {
+): Placement[] | undefined {
   const pool = new OfferPool(candidates)
   const searches = new Map<PlacementRequest['template'], OfferSearch>()
   const all: Placement[] = []
@@ -248,7 +220,7 @@ export function placeAll(
     const search = searches.get(request.template) ?? new OfferSearch(pool, request)
     searches.set(request.template, search)
     const best = search.best()
-    if (best === undefined) return pool.reasonsFor(request)
+    if (best === undefined) return undefined
     all.push(placeOn(best, request, [pool]))
   }
   return all

@@ -10,7 +10,6 @@
 import type { Offer } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { LaunchHook } from '../core/groups.ts'
-import type { Misfit } from '../core/reasons.ts'
 import type { Core } from '../core/state.ts'
 import type { DataState } from '../data/state.ts'
 import type { FailingHosts } from './failing-hosts.ts'
@@ -72,8 +71,6 @@ export interface PlacementState extends Core {
   knowsGpus: boolean
   /** By group: why a launch hook keeps the group out of the queue. */
   readonly excluded: Map<string, Reason>
-  /** By group, and then by host: why the group's next task did not fit there. */
-  readonly placementFailures: Map<string, ReadonlyMap<string, Misfit>>
   readonly feasibility: Feasibility
   /**
    * By level of a role: when a task was last launched there (monotonic). This decides between roles

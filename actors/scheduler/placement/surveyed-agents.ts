@@ -79,7 +79,7 @@ export function wholeAgent(agent: AgentState, role: string): RemainingOffer {
 }
 
 /** What other frameworks used on the agent at the time of the survey. */
-function foreignUse(agent: AgentState, survey: ClusterSurvey, role: string) {
+export function foreignUse(agent: AgentState, survey: ClusterSurvey, role: string) {
   const all = amountsIn(usableBy(role, agent.allocated_resources))
   return atLeastNothing(addAmounts(all, survey.own.byAgent.get(idOf(agent)) ?? {}, -1))
 }

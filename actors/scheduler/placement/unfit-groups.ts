@@ -14,18 +14,14 @@
  * are free on the best agent.
  */
 import type { Finding } from '../../../protocol/work/index.ts'
-import {
-  AMOUNT_NAMES,
-  type Amounts,
-  addAmounts,
-  noAmounts,
-} from '../../../src/workloads/fit/amounts.ts'
+import { type Amounts, addAmounts, noAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+import { type Obstacle, obstacleText, shortageOf } from '../../../src/workloads/fit/obstacles.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
-import type { Misfit } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
+import { FRESH_MS, idOf } from '../core/survey.ts'
 import type { Change } from '../core/workload.ts'
 import type { Colocation, Member } from '../data/colocation.ts'
 import { colocationsAfter, withSizesOf } from '../data/documents.ts'
@@ -33,8 +29,7 @@ import { commandFor } from '../data/subjects.ts'
 import { storageNeeds } from '../data/ties.ts'
 import { tryMembers } from './colocated-host.ts'
 import type { PlacementState } from './state.ts'
-import { FRESH_MS } from './survey.ts'
-import { unusedAgents } from './surveyed-agents.ts'
+import { type Trials, trialsOf } from './trial.ts'
 
 /**
  * The warnings for the changed workloads of a plan. Empty without a *survey*, the master's answer
@@ -46,10 +41,11 @@ export function groupWarnings(
   changes: readonly Change[],
 ): Finding[] {
   const after = state.surveyor.isFresh(FRESH_MS) ? colocationsAfter(state.data, changes) : undefined
-  if (after === undefined) return []
+  const trials = after && trialsOf(state)
+  if (after === undefined || trials === undefined) return []
   const data = { ...state.data, namedStorage: withSizesOf(state.data, documents) }
   const groups = new Set(changes.flatMap(({ workload }) => after.get(workload.record) ?? []))
-  const texts = new Map([...groups].flatMap((each) => unfitIn({ ...state, data }, each)))
+  const texts = new Map([...groups].flatMap((each) => unfitIn({ ...state, data }, trials, each)))
   return changes.flatMap(({ workload, summary: { kind, name } }) => {
     const message = texts.get(workload.record)
     return message === undefined ? [] : { code: 'GROUP_UNFIT', message, kind, name }
@@ -63,15 +59,14 @@ export function groupWarnings(
  */
 function unfitIn(
   state: PlacementState,
+  trials: Trials,
   { members, host, data }: Colocation,
 ): Array<readonly [record: string, text: string]> {
   const role = rolesOfName(state.roles, members[0]?.name ?? '').storage
-  const trials = []
-  // `unusedAgents` gives the unused room of each agent, and `tryMembers` fits the members' missing
-  // instances into that room.
-  for (const room of unusedAgents(state, role)) {
-    const { agent_id, hostname } = room.offer
-    if (host !== undefined && host.agent_id !== agent_id.value) continue
+  const tried = []
+  for (const agent of trials.agents(host?.agent_id)) {
+    if (state.maintenance.has(idOf(agent))) continue
+    const room = trials.room('free', role, agent).copy()
     const free = room.amounts()
     const unfit = tryMembers(state.data, members, room)
     // Data ties the colocation to this host, so each member's rules must allow the host.
@@ -80,25 +75,29 @@ function unfitIn(
     for (const member of data.length > 0 ? members : []) {
       const constraints = new Constraints(member.place, state.master.region)
       const broken = constraints.broken(room, new SpreadCounts([]))
-      if (broken !== undefined)
-        unfit.set(member, {
-          text: `${broken}. Change its placement, or move the data with "${commandFor('move', data[0]!.holder)}"`,
-        })
+      if (broken !== undefined) unfit.set(member, broken)
     }
     if (unfit.size === 0) return []
-    trials.push({ agentId: agent_id.value, hostname, free, unfit })
+    tried.push({ agentId: idOf(agent), hostname: room.offer.hostname, free, unfit })
   }
-  const [best] = trials.sort((a, b) => a.unfit.size - b.unfit.size)
+  const [best] = tried.sort((a, b) => a.unfit.size - b.unfit.size)
   if (best === undefined) return []
   const where =
     host === undefined
       ? `must be on one host with its group, and none has room for all; the best is ${best.hostname}`
       : `must run with its group on ${host.host}`
   const needed = amountsToPlace(state, members, best.agentId)
-  return [...best.unfit].map(([member, why]) => [
-    member.record,
-    `${where}: ${why.text}${shortageText(why, needed, best.free)}`,
-  ])
+  const move =
+    data[0] &&
+    `. Change its placement, or move the data with "${commandFor('move', data[0].holder)}"`
+  return [...best.unfit].map(([member, obstacle]) => {
+    const isRule = ['attribute', 'excluded', 'region'].includes(obstacle.kind)
+    const why =
+      obstacle.kind === 'amounts'
+        ? shortageAdvice(shortageOf(needed, best.free) ?? obstacle)
+        : obstacleText(obstacle) + ((isRule && move) || '')
+    return [member.record, `${where}: ${why}`]
+  })
 }
 
 /**
@@ -130,21 +129,11 @@ function amountsToPlace(
   return sum
 }
 
-/**
- * The sentences that say what is lacking and what to do. Empty if the reason is not a lack of
- * resources.
- */
-function shortageText({ lacks = [] }: Misfit, needed: Amounts, free: Amounts): string {
-  const names = AMOUNT_NAMES.filter((name) => lacks.includes(name) && needed[name] > free[name])
-  if (names.length === 0) return ''
-  const amounts = names.map((name) => {
-    const [wanted, left] = [needed[name], free[name]].map((each) => Number(each.toFixed(3)))
-    return name === 'mem' || name === 'disk'
-      ? `${wanted} MB of ${name} (free: ${left} MB)`
-      : `${wanted} ${name} (free: ${left})`
-  })
-  const less = names.includes('disk')
+function shortageAdvice(obstacle: Obstacle): string {
+  const lacksDisk =
+    obstacle.kind === 'amounts' && obstacle.shortages.some(({ name }) => name === 'disk')
+  const less = lacksDisk
     ? 'Give its storage a smaller size (in a Compose file, "x-meseta: { size: 200M }" on a named volume)'
     : 'Ask for less'
-  return `. The group still needs ${amounts.join(' and ')}. ${less}, or make room on the agent.`
+  return `${obstacleText(obstacle)} for the rest of the group. ${less}, or make room on the agent.`
 }

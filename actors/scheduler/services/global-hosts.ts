@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { inRanges, portRanges } from '../../../src/resources/index.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+import { type Obstacle, obstacleText } from '../../../src/workloads/fit/obstacles.ts'
 import { wantedPorts } from '../../../src/workloads/network.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
@@ -84,8 +85,10 @@ function matchesOf(
     // The survey shows neither what is reserved for an instance, nor revocable resources.
     const hasOwnRoom = (ownStorage(template) !== undefined && bound.has(id)) || task?.borrowed
     const request = trialRequest(template, constraints, task === undefined ? all : none)
-    const problem = hasOwnRoom ? undefined : room.placementFailure(request)?.text
-    return problem ?? portProblem(template, agents.get(id), task)
+    const obstacle =
+      (hasOwnRoom ? undefined : room.placementFailure(request)) ??
+      portProblem(template, agents.get(id), task)
+    return obstacle && obstacleText(obstacle)
   }
   const role = usesStorage(template) ? roles.storage : roles.main
   return new Map(
@@ -103,12 +106,12 @@ function portProblem(
   { ports }: Template,
   agent: SurveyedAgent | undefined,
   task: TaskRecord | undefined,
-): string | undefined {
+): Obstacle | undefined {
   const ranges = portRanges(agent?.allocated_resources)
   const taken = wantedPorts(ports).find(
     (port) => !Object.values(task?.ports ?? {}).includes(port) && inRanges(ranges, port),
   )
-  return taken === undefined ? undefined : `port ${taken} is not free`
+  return taken === undefined ? undefined : { kind: 'port', port: taken }
 }
 
 function hostsOf(

@@ -1,14 +1,18 @@
 /**
- * Keeps the instances that hold a service's replicated state (actors/state/replicated). Pure. A replica leaves
+ * Keeps the instances that hold a service's replicated state (actors/state/replicated). A replica leaves
  * the state by itself when it restarts with a lower `state_replicas`. Until then, its instance must not go away.
  */
 import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol/state.ts'
 import type { Reason, StateReplicas } from '../../../protocol/work/index.ts'
 import { nodeNameOf } from '../../../protocol/work/names.ts'
-import { regainQuorum } from '../../../src/health/quorums.ts'
+import { quorumWarning, regainQuorum } from '../../../src/health/quorums.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import { namedStorage } from '../../../src/workloads/storage.ts'
 import type { VolumeBinding } from '../core/groups.ts'
-import { because } from '../core/reasons.ts'
+import { because, maybe } from '../core/reasons.ts'
+import type { Core } from '../core/state.ts'
+import { idOf } from '../core/survey.ts'
+import { trialsOf } from '../placement/trial.ts'
 import { setCount } from './scaling/indexes.ts'
 import { isAvailable, isReady, type Service, versionOf } from './service.ts'
 
@@ -51,6 +55,30 @@ export function replicasOf(service: Service, tied: boolean): StateReplicas | und
     return home === undefined ? [] : { index, hostname: home.host }
   })
   return { count, placed, ...(tied && { tied }) }
+}
+
+/** Undefined unless the loss of one host would stop the state. @param service as it will be */
+export function replicaWarning(state: Core, service: Service): Reason | undefined {
+  const { name, document: template } = service
+  const { place } = template
+  const replicas = replicasOf(
+    service,
+    place.same_host !== undefined || namedStorage(template).size > 0,
+  )
+  const trials = replicas && trialsOf(state)
+  if (replicas === undefined || trials === undefined) return undefined
+  const { count } = replicas
+  const room = new Map<string, number>()
+  for (const agent of trials.survey.agents) {
+    if (room.size === count) break
+    const own = { agentId: idOf(agent) }
+    const { placed = count } =
+      trials.metric('free', { name, template, place, count, isSpare: false, own }) ?? {}
+    const { hostname } = agent.agent_info
+    if (placed > 0) room.set(hostname, (room.get(hostname) ?? 0) + placed)
+  }
+  const hosts = new Set(trials.survey.registered.map(({ agent_info }) => agent_info.hostname))
+  return maybe('QUORUM_AT_RISK', quorumWarning(name, replicas, hosts.size, room))
 }
 
 interface Outages {

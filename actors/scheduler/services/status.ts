@@ -12,6 +12,7 @@ import type {
 } from '../../../protocol/work/index.ts'
 import type { InstancePort } from '../../../protocol/work/ports.ts'
 import { defined } from '../../../src/base/defined.ts'
+import type { Obstacle } from '../../../src/workloads/fit/obstacles.ts'
 import { protocolOf } from '../../../src/workloads/network.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
@@ -24,7 +25,7 @@ import { explainClaim, lossAdvice } from '../data/explain.ts'
 import type { DataState } from '../data/state.ts'
 import { explainObstacle, ownData } from '../data/watch.ts'
 import { loginsState } from '../logins/list.ts'
-import { explainWait } from '../placement/failures.ts'
+import { explainWait, metricOf } from '../placement/failures.ts'
 import type { SeesFramework } from '../placement/held-offers.ts'
 import { completedIn, completedInstances, failuresAmong, succeeded } from './completions.ts'
 import { explainHosts, hasNeededInstances, isGlobal, neededCount } from './global.ts'
@@ -143,8 +144,9 @@ export function serviceDetails(state: ServicesState, service: Service): ServiceD
   const [, failure] = failureOf(failures, target, state.cx.now()) ?? []
   const roles = rolesOfName(state.roles, name)
   const unfit: Record<string, number> = {}
-  for (const cause of state.placement.placementFailures.get(name)?.values() ?? []) {
-    const kind = cause.lacks?.[0] ?? (cause.isAboutPorts ? 'ports' : 'place')
+  const group = state.placement.waits.get(name)?.group
+  for (const { obstacle } of (group && metricOf(state.placement, group)?.hosts) ?? []) {
+    const kind = unfitKindOf(obstacle)
     unfit[kind] = (unfit[kind] ?? 0) + 1
   }
   return {
@@ -155,6 +157,12 @@ export function serviceDetails(state: ServicesState, service: Service): ServiceD
     unfit,
     ...defined({ images: versionOf(service)?.images }),
   }
+}
+
+function unfitKindOf(obstacle: Obstacle): string {
+  if (obstacle.kind === 'amounts') return obstacle.shortages[0]!.name
+  if (obstacle.kind === 'disk_in_pieces') return 'disk'
+  return obstacle.kind === 'port' || obstacle.kind === 'ports' ? 'ports' : 'place'
 }
 
 function stateOf(service: Service, nowMs: number): ServiceState['state'] {

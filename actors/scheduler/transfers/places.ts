@@ -3,6 +3,7 @@
 import type { Offer, OfferOperation } from '../../../protocol/v1/index.ts'
 import { resources, subtract, unallocate } from '../../../src/resources/index.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+import { obstacleText } from '../../../src/workloads/fit/obstacles.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { VACATE_MS } from '../core/state.ts'
@@ -71,7 +72,7 @@ export function placesFor(
       near += taken.near
     }
     const unfit = [...tryMembers(state, members, room, isPart)].map(
-      ([{ name }, why]) => `${why.text} for ${name}`,
+      ([{ name }, why]) => `${obstacleText(why)} for ${name}`,
     )
     if (mustFit && unfit.length > 0) return refused(unfit.join(', '))
     const disk = offer.resources?.find(({ name }) => name === 'disk')?.scalar?.value ?? 0
@@ -100,7 +101,7 @@ function takeRoom(
     const { storage: name } = part
     const { owner } = state.namedStorage.get(name) ?? {}
     const storageTaken = room.takeStorage([{ name, size: sizes[NAMED_FOLDER] ?? 1, newId, owner }])
-    if ('text' in storageTaken) return storageTaken.text
+    if ('kind' in storageTaken) return obstacleText(storageTaken)
     const binding = storageTaken.bindings.get(name) as VolumeBinding
     return { binding, operations: storageTaken.operations, near: 0 }
   }
@@ -115,7 +116,7 @@ function takeRoom(
     owner: service.owner,
   })
   const reason = room.placementFailure(request)
-  if (reason !== undefined) return reason.text
+  if (reason !== undefined) return obstacleText(reason)
   const { spread } = constraints
   const { state_replicas: replicas = 0 } = whole
   // A replica of a state minds only the other replicas, which must not be lost together.

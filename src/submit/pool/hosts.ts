@@ -3,7 +3,7 @@ import { GetAgents } from '../../../protocol/operator/index.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { ignoreRefusal } from '../../cluster/refusals.ts'
 import { glanceAt, silentAgents } from '../../cluster/work-health.ts'
-import { Vacancy } from '../../workloads/fit/vacancy.ts'
+import { vacancyOn } from '../../workloads/fit/vacancy.ts'
 import { launchAmounts } from '../../workloads/parts.ts'
 import type { JobDocument } from '../../workloads/spec.ts'
 import { LOST_MS } from './follower.ts'
@@ -36,7 +36,7 @@ export class Hosts {
     const needs = { cpus, mem, disk, gpus }
     const slots = (answer?.get_agents.agents ?? [])
       .filter(({ active }) => active)
-      .map((agent) => new Vacancy({ ...agent, allocated_resources: [] }).fit(needs).count)
+      .map(({ total_resources = [] }) => vacancyOn({ total_resources }, needs).count)
       .reduce((sum, count) => sum + count, 0)
     if (slots > 0 && Number.isFinite(slots)) this.slots = slots
   }

@@ -13,10 +13,12 @@ import { agentsOf } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { type VolumeEntry, volumesOf } from '../../cluster/reserved.ts'
 import type { VolumeRequest } from '../../framework/index.ts'
-import { inRanges, isAllocatableTo } from '../../resources/index.ts'
+import { isAllocatableTo } from '../../resources/index.ts'
 import { amountText } from '../../terminal/amounts.ts'
-import type { Feature } from '../../workloads/fit/features.ts'
-import { type Obstacle, Vacancy } from '../../workloads/fit/vacancy.ts'
+import { attributeOf, hasAttribute } from '../../workloads/fit/attributes.ts'
+import { type Feature, missingFeature } from '../../workloads/fit/features.ts'
+import { type Obstacle, obstacleText } from '../../workloads/fit/obstacles.ts'
+import { vacancyOn } from '../../workloads/fit/vacancy.ts'
 import { isHostVolume, portsOf } from './container.ts'
 import { frameworkOf } from './framework.ts'
 import type { RunOptions } from './options.ts'
@@ -36,6 +38,8 @@ export interface Verdict {
   readonly fits: number
   /** One sentence for each requirement that the agent does not meet. Empty if it meets all. */
   readonly lacks: readonly string[]
+  /** For each of `lacks`, a key that stays the same while only amounts change. */
+  readonly causes: readonly string[]
 }
 
 /** The state of the cluster. */
@@ -77,7 +81,7 @@ export function feasibility(
   { agents, quotas, explanations }: ClusterSnapshot,
   placement: PlacementOptions,
 ): Verdict[] {
-  const { attribute: attributes, role } = placement
+  const { role } = placement
   const ports = portsOf(placement).map(({ host = 0 }) => host)
   const volumes = volumesOf(agents)
   const quota = quotaRoom(quotas, placement)
@@ -88,40 +92,40 @@ export function feasibility(
   )
   return agents.map((agent) => {
     const { id: { value: agentId } = { value: '' }, hostname } = agent.agent_info
-    const vacancy = new Vacancy(agent, { role, withoutOffered: true })
-    const { count, obstacles } = vacancy.fit({ ...placement, attributes, ports })
+    const { count, obstacles } = vacancyOn(agent, { ...placement, ports })
     const bar = bars.get(agentId) ?? (agent.active ? undefined : 'the agent is not active')
-    const lacks = [
-      ...(bar === undefined ? [] : [bar]),
-      ...obstacles.map(obstacleText),
-      ...volumesWanted(placement).flatMap(({ id }) => volumeProblem(volumes, agentId, id, role)),
-      ...quota.lacks,
+    const ofVolumes = volumesWanted(placement).flatMap(({ id }) =>
+      volumeProblem(volumes, agentId, id, role),
+    )
+    const all = [
+      ...(bar === undefined ? [] : [{ cause: bar, text: bar }]),
+      ...[...obstacles, ...mismatchesOf(agent, placement)].map((each) => ({
+        cause: each.kind === 'amounts' ? each.shortages[0]!.name : each.kind,
+        text: obstacleText(each),
+      })),
+      ...ofVolumes.map((text) => ({ cause: 'volume', text })),
+      ...quota.lacks.map((text) => ({ cause: 'quota', text })),
     ]
+    const lacks = all.map(({ text }) => text)
+    const causes = all.map(({ cause }) => cause)
     // A volume is in one place, and most have one user at a time.
     const most = volumesWanted(placement).length > 0 ? 1 : quota.fits
-    return { agentId, hostname, fits: lacks.length > 0 ? 0 : Math.min(count, most), lacks }
+    return { agentId, hostname, fits: lacks.length > 0 ? 0 : Math.min(count, most), lacks, causes }
   })
 }
 
-export function obstacleText(obstacle: Obstacle): string {
-  switch (obstacle.kind) {
-    case 'feature':
-      return obstacle.reason
-    case 'attribute':
-      return `attribute: wants ${obstacle.wanted}`
-    case 'port': {
-      const { port, ranges } = obstacle
-      if (inRanges(ranges, port)) return `port ${port} is not free`
-      const offered = ranges.map(({ begin, end }) => `${begin}-${end}`).join(', ') || 'none'
-      return `port ${port}: the agent offers ${offered}`
-    }
-    case 'amount': {
-      const { name, wanted, free, total, offered } = obstacle
-      const text = (millis: number) => amountText(name, millis)
-      const also = offered > 0 ? `, ${text(offered)} offered to others` : ''
-      return `${name}: wants ${text(wanted)}, ${text(free)} of ${text(total)} free${also}`
-    }
-  }
+function mismatchesOf(
+  { agent_info }: AgentState,
+  { features = [], attribute }: PlacementOptions,
+): Obstacle[] {
+  const attributes = attribute
+    .filter((text) => !hasAttribute(agent_info, text))
+    .map((text): Obstacle => {
+      const [name = '', ...wanted] = text.split(':')
+      const value = attributeOf(agent_info, name)
+      return { kind: 'attribute', name, wanted: wanted.join(':'), value }
+    })
+  return [missingFeature(agent_info, features) ?? [], attributes].flat()
 }
 
 /** `db:data`: the volume db, mounted at data. */

@@ -9,6 +9,7 @@ import type { ClusterClient } from '../../cluster/connection.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { hasAttribute } from '../../workloads/fit/attributes.ts'
 import { missingFeature, missingInOffer } from '../../workloads/fit/features.ts'
+import { obstacleText } from '../../workloads/fit/obstacles.ts'
 import {
   feasibility,
   type PlacementOptions,
@@ -40,7 +41,7 @@ export async function usableOffers(
     requireVolumes({ agents, awaited: recovered_agents.length }, placement)
     const unable = agents.flatMap(({ agent_info }) => missingFeature(agent_info, features) ?? [])
     if (unable.length > 0 && unable.length === agents.length + recovered_agents.length) {
-      const reasons = [...new Set(unable)]
+      const reasons = [...new Set(unable.map((each) => `an agent ${obstacleText(each)}`))]
       throw new CommandError('NOT_FOUND', 'no agent can do that', reasons.join('\n  '))
     }
   }
@@ -127,7 +128,7 @@ async function reasonFor(client: ClusterClient, placement: PlacementOptions): Pr
   }
 }
 
-/** `none of 3 agents can take it: cpus: wants 64, 2 of 4 free (3)` */
+/** `none of 3 agents has room: lacks cpus (wants 64, 2 of 4 free) on 3` */
 export function summaryOf(verdicts: readonly Verdict[]): Reason {
   if (verdicts.length === 0) return { kind: 'none', text: 'no agent is registered' }
   const able = verdicts.filter(({ fits }) => fits > 0).length
@@ -135,10 +136,12 @@ export function summaryOf(verdicts: readonly Verdict[]): Reason {
     const text = `${able} of ${verdicts.length} agents have room, but other frameworks are served first`
     return { kind: 'able', text }
   }
-  const lacks = verdicts.flatMap(({ lacks }) => lacks)
-  const groups = Map.groupBy(lacks, (lack) => lack.split(':')[0])
+  const lacks = verdicts.flatMap(({ lacks, causes }) =>
+    lacks.map((text, at) => ({ text, cause: causes[at] })),
+  )
+  const groups = Map.groupBy(lacks, ({ cause }) => cause)
   const sorted = [...groups].sort(([, a], [, b]) => b.length - a.length).slice(0, listedMax)
-  const reasons = sorted.map(([, all]) => `${all[0]} (${all.length})`).join('; ')
+  const reasons = sorted.map(([, all]) => `${all[0]?.text} on ${all.length}`).join('; ')
   const text = `none of ${verdicts.length} agents has room: ${reasons}`
   return { kind: sorted.map(([kind]) => kind).join(), text }
 }

@@ -3,6 +3,7 @@
 import type { Pattern } from '../../base/input/regex.ts'
 import { attributePattern } from '../../resources/attribute-pattern.ts'
 import type { Place } from '../spec.ts'
+import type { Obstacle } from './obstacles.ts'
 
 /** A place for a task. */
 interface Candidate {
@@ -103,22 +104,22 @@ export class Constraints {
     this.#region = isAnywhere ? undefined : region
   }
 
-  /** In a few words, the first rule against this place. */
-  broken(candidate: Candidate, counts: SpreadCounts): string | undefined {
-    if (this.#region !== undefined && (candidate.region ?? this.#region) !== this.#region)
-      return `is in the region ${candidate.region}, not ${this.#region}`
+  /** The first rule against this place. */
+  broken(candidate: Candidate, counts: SpreadCounts): Obstacle | undefined {
+    const { region } = candidate
+    if (this.#region !== undefined && region !== undefined && region !== this.#region)
+      return { kind: 'region', wanted: this.#region, value: region }
     for (const [name, matches, wanted] of this.#on) {
       const value = candidate.valueOf(name)
-      if (!matches(value ?? ''))
-        return value === undefined ? `has no ${name}` : `${name} is ${value}, not ${wanted}`
+      if (!matches(value ?? '')) return { kind: 'attribute', name, wanted, value }
     }
     for (const [name, matches] of this.#notOn) {
       const value = candidate.valueOf(name)
-      if (value !== undefined && matches(value)) return `${name} is excluded`
+      if (value !== undefined && matches(value)) return { kind: 'excluded', name }
     }
     for (const [name, most] of this.#maxPer)
       if (counts.withEnding(name, candidate.valueOf(name) ?? '') >= most)
-        return `already has ${most} of them, limited by ${name}`
+        return { kind: 'max_per', name, most }
     return undefined
   }
 }

@@ -3,7 +3,7 @@
  * without it refuses the task (actors/containers/isolators/), or would ignore one of its fields.
  */
 import { taskUser } from '../../../protocol/task-user.ts'
-import { type AgentInfo, agentFeatures } from '../../../protocol/v1/agent.ts'
+import type { AgentInfo, agentFeatures } from '../../../protocol/v1/agent.ts'
 import { imageSource } from '../../containers/images/index.ts'
 import { imageOptionIn } from '../../containers/linux-options.ts'
 import type { TaskSpec } from '../../framework/index.ts'
@@ -14,6 +14,7 @@ import { partsOf, tasksOf } from '../parts.ts'
 import type { JobDocument, Template } from '../spec.ts'
 import { namedMounts, namedStorage } from '../storage.ts'
 import { containerOf, limitsOf } from '../task-info.ts'
+import type { Obstacle } from './obstacles.ts'
 
 export type Feature = keyof typeof agentFeatures
 
@@ -97,33 +98,37 @@ function wantedAmong(needed: Partial<Record<Feature, boolean>>): Feature[] {
   return (Object.keys(needed) as Feature[]).filter((name) => needed[name])
 }
 
-/** `images: it does not run as root`, or undefined. */
+/** The first of these features that the agent lacks, with its reason. */
 export function missingFeature(
   { features = [] }: Pick<AgentInfo, 'features'>,
   needed: readonly Feature[],
-): string | undefined {
+): Obstacle | undefined {
   const listed = features.map(({ name }) => name)
   for (const feature of asListed(listed, needed)) {
-    const missing = features.find(({ name }) => name === feature)?.missing
-    if (missing !== undefined) return `${agentFeatures[feature]}: ${missing}`
+    const why = features.find(({ name }) => name === feature)?.missing
+    if (why !== undefined) return { kind: 'feature', feature, why }
   }
   if (lacksTaskUser(listed, needed))
-    return `${agentFeatures.task_user}: upgrade the agent, or give the document a user`
+    return {
+      kind: 'feature',
+      feature: 'task_user',
+      why: 'upgrade the agent, or give the document a user',
+    }
   return undefined
 }
 
-/** The same check for an offer, which has only the names: `does not support images`. */
+/** The same check for an offer, which has only the names. */
 export function missingInOffer(
   offer: Partial<Record<'missing_features' | 'declared_features', readonly string[]>>,
   needed: readonly Feature[],
-): string | undefined {
+): Obstacle | undefined {
   const { missing_features = [], declared_features = [] } = offer
   const missing = asListed([...missing_features, ...declared_features], needed).find((feature) =>
     missing_features.includes(feature),
   )
-  if (missing !== undefined) return `does not support ${agentFeatures[missing]}`
+  if (missing !== undefined) return { kind: 'feature', feature: missing }
   return lacksTaskUser(declared_features, needed)
-    ? `does not support ${agentFeatures.task_user} before it and the masters are upgraded`
+    ? { kind: 'feature', feature: 'task_user', why: 'upgrade it and the masters' }
     : undefined
 }
 

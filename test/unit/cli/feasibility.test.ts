@@ -66,7 +66,7 @@ test('a port of the host must be offered and free, and serves one task', () => {
     judged({ agents }, { net: 'bridge', publish: [`${port}:80`] })[0]
   assert.is(verdict(31_001)?.fits, 1)
   assert.equal(verdict(31_000)?.lacks, ['port 31000 is not free'])
-  assert.equal(verdict(80)?.lacks, ['port 80: the agent offers 31000-31009'])
+  assert.equal(verdict(80)?.lacks, ['port 80 is not among its ports (31000-31009)'])
 })
 
 test('a volume elsewhere, or of another role, rules out an agent', () => {
@@ -105,7 +105,7 @@ test('reasons that only the allocator knows are quoted', () => {
 test('a waiting run names each reason once, and is silent while only amounts change', () => {
   const agents = [agent('a', 'cpus:4;mem:1024'), agent('b', 'cpus:2;mem:1024')]
   const first = summaryOf(judged({ agents }, { cpus: 64 }))
-  assert.is(first.text, 'none of 2 agents has room: cpus: wants 64, 4 of 4 free (2)')
+  assert.is(first.text, 'none of 2 agents has room: lacks cpus (wants 64, 4 of 4 free) on 2')
   assert.is(summaryOf(judged({ agents }, { cpus: 65 })).kind, first.kind)
   assert.is.not(summaryOf(judged({ agents }, { mem: 5000 })).kind, first.kind)
   assert.match(summaryOf(judged({ agents })).text, '2 of 2 agents have room')

@@ -94,10 +94,10 @@ test('a plan names every insufficient resource, and by how much', () => {
   })
   assert.is(fits, 0)
   assert.is(lacks.length, 4)
-  assert.match(lacks[0] ?? '', /^cpus: wants 1, 0.5 of 4 free, 0.5 offered/)
-  assert.match(lacks[1] ?? '', /^mem: wants 2000 MB, 924 MB of 1024 MB free/)
-  assert.match(lacks[2] ?? '', /^disk: wants 5 MB, 0 MB of 0 MB free/)
-  assert.match(lacks[3] ?? '', /rack:r7/)
+  assert.match(lacks[0] ?? '', /^lacks cpus \(wants 1, 0.5 of 4 free, 0.5 offered/)
+  assert.match(lacks[1] ?? '', /^lacks mem \(wants 2000 MB, 924 MB of 1024 MB free/)
+  assert.match(lacks[2] ?? '', /^lacks disk \(wants 5 MB, 0 MB of 0 MB free/)
+  assert.match(lacks[3] ?? '', /rack.*r7/)
 })
 
 test('a plan for revocable tasks counts revocable resources', () => {

@@ -12,6 +12,7 @@ import { stream } from '../../../src/adapters/index.ts'
 import { parseResources } from '../../../src/resources/index.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
+import { obstacleText } from '../../../src/workloads/fit/obstacles.ts'
 import { service as field } from '../../../src/workloads/spec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -49,10 +50,11 @@ function hostsOf(
   candidates: readonly RemainingOffer[],
   region?: string,
 ): string[] {
-  const all = placeAll(Array(given.count ?? 1).fill(requestFor(given, region)), candidates)
-  return all instanceof Map
-    ? [[...all].map(([host, why]) => `${host}: ${why.text}`).join()]
-    : all.map(({ offer }) => offer.hostname)
+  const request = requestFor(given, region)
+  const all = placeAll(Array(given.count ?? 1).fill(request), candidates)
+  const why = (each: RemainingOffer) =>
+    `${each.offer.hostname}: ${obstacleText(each.placementFailure(request)!)}`
+  return all?.map(({ offer }) => offer.hostname) ?? [candidates.map(why).join()]
 }
 
 test('a task gets its GPUs, and others leave such hosts free as long as they fit elsewhere', () => {
@@ -61,7 +63,9 @@ test('a task gets its GPUs, and others leave such hosts free as long as they fit
     candidate('plain'),
   ]
   assert.equal(hostsOf({ gpus: 1, count: 2 }, candidates()), ['gpu', 'gpu'])
-  assert.equal(hostsOf({ gpus: 3 }, candidates()), ['gpu: lacks gpus,plain: lacks gpus'])
+  assert.equal(hostsOf({ gpus: 3 }, candidates()), [
+    'gpu: lacks gpus (wants 3, 2 free),plain: lacks gpus (wants 3, 0 free)',
+  ])
   assert.equal(hostsOf({ cpus: 1, count: 4 }, candidates()), ['plain', 'plain', 'gpu', 'gpu'])
 })
 

@@ -2,6 +2,7 @@
 import { featuresInOffer } from '../../../protocol/v1/agent.ts'
 import { tmpfsSize } from '../../../src/containers/linux-options.ts'
 import { featuresOf, missingFeature, missingInOffer } from '../../../src/workloads/fit/features.ts'
+import { obstacleText } from '../../../src/workloads/fit/obstacles.ts'
 import { job, type ServiceDocument, service } from '../../../src/workloads/spec.ts'
 import { containerOf } from '../../../src/workloads/task-info.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -105,8 +106,11 @@ test('the size of a tmpfs is its last one, in any unit', () => {
 test('an agent that lacks container options gets no task with one', () => {
   const needed = featuresOf(documentOf({ sidecar: { a: { image, read_only: true } } }))
   const lacking = [{ name: 'images' }, { name: 'options', missing: 'it has no crun' }]
-  assert.match(missingFeature({ features: lacking }, needed) ?? '', /read_only.*it has no crun/)
-  assert.match(missingInOffer(featuresInOffer(lacking), needed) ?? '', 'does not support')
+  assert.match(
+    obstacleText(missingFeature({ features: lacking }, needed)),
+    /read_only.*it has no crun/,
+  )
+  assert.match(obstacleText(missingInOffer(featuresInOffer(lacking), needed)), 'does not support')
   const features = [{ name: 'images' }, { name: 'options' }]
   assert.is(missingFeature({ features }, needed), undefined)
   assert.is(missingInOffer(featuresInOffer(features), needed), undefined)

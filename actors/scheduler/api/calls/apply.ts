@@ -23,10 +23,13 @@ import { leftStorageRefusals } from '../../data/left-storage.ts'
 import { sourceRefusals } from '../../files/sent-files.ts'
 import { jobChanges, jobRefusals } from '../../jobs/changes.ts'
 import { loginRefusals } from '../../logins/launching.ts'
+import { unfitWarnings } from '../../placement/unfit-documents.ts'
 import { groupWarnings } from '../../placement/unfit-groups.ts'
-import { updateWarnings } from '../../placement/update-room.ts'
+import { updateWarning } from '../../placement/update-room.ts'
 import { secretWarnings } from '../../secrets/store.ts'
 import { cycleRefusals } from '../../services/dependencies.ts'
+import type { Service } from '../../services/service.ts'
+import { replicaWarning } from '../../services/state-replicas.ts'
 import { tlsWarnings } from '../../services/traffic/certificates.ts'
 import { serviceChanges, serviceRefusals } from '../../services/updates/changes.ts'
 import type { SchedulerState } from '../../state.ts'
@@ -101,7 +104,8 @@ function apply(
   const warnings = [
     ...formerDefaultWarnings(call),
     ...warningsAbout(state, documents, all),
-    ...(plan ? updateWarnings(state.placement, documents, all) : []),
+    ...unfitWarnings(state, documents),
+    ...roomWarnings(state, documents, all, plan),
     ...(plan ? enforcementWarnings(state.placement, documents) : []),
     ...exemptionWarnings(state, documents),
     ...writers,
@@ -171,6 +175,22 @@ function warningsAbout(
     ...reachabilityWarnings(state, documents),
     ...ofGroups,
   ]
+}
+
+function roomWarnings(
+  { placement }: SchedulerState,
+  { service }: WorkloadDocuments,
+  changes: readonly Change[],
+  isPlan: boolean,
+): Finding[] {
+  return changes.flatMap(({ workload, document: record, summary: { kind, name, change } }) => {
+    const document = kind === 'service' ? service[name] : undefined
+    if (document === undefined) return []
+    return [
+      isPlan && change === 'replace' ? updateWarning(placement, workload, document) : undefined,
+      replicaWarning(placement, record as Service),
+    ].flatMap((warning) => (warning === undefined ? [] : { ...warning, kind, name }))
+  })
 }
 
 /** The kernel's default for `fs.nr_open`. Only an agent knows the value of its host. */

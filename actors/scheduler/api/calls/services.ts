@@ -15,6 +15,7 @@ import { afterEach } from '../../core/state.ts'
 import { restoreStateOf } from '../../data/restores.ts'
 import { whenWatched } from '../../data/watch.ts'
 import { describeFormerDefaults } from '../../migration/defaults.ts'
+import { updateWarning } from '../../placement/update-room.ts'
 import { onRestored } from '../../services/context.ts'
 import { findDependencyCycle } from '../../services/dependencies.ts'
 import { isGlobal } from '../../services/global.ts'
@@ -285,7 +286,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
         if (service.update !== undefined)
           return answer.refused(invalid(`${name} is being updated: try again afterwards`))
         if (!survey.ok) return answer.refused(survey.error)
-        if (movingCount(service) === 0) rebalance(state, service, survey.value.registered)
+        if (movingCount(service) === 0) rebalance(state, service)
         const moving = movingCount(service)
         answer.save(workload, () => ({ rebalance_service: { moving } }))
       }),
@@ -372,10 +373,15 @@ function changeService(
   apply: (service: Service, workload: ServiceWorkload) => Failure | undefined,
 ): void {
   withService(state, name, answer, (workload) => {
+    const { target, update } = workload.document
     const problem = apply(workload.document, workload)
     if (problem !== undefined) return answer.refused(problem)
     trackDeployments(workload.document, state.cx.now())
-    answer.save(workload)
+    const service = workload.document
+    const hasBegun =
+      update === undefined && service.update !== undefined && service.target !== target
+    const warning = hasBegun && updateWarning(state.placement, workload, documentOf(service))
+    answer.save(workload, warning ? () => ({ warnings: [warning] }) : undefined)
   })
 }
 

@@ -17,11 +17,11 @@ import {
   amountsIn,
   toAmounts,
 } from '../../../../src/workloads/fit/amounts.ts'
+import { type Obstacle, shortageIn } from '../../../../src/workloads/fit/obstacles.ts'
 import { launchAmounts } from '../../../../src/workloads/parts.ts'
 import type { Template } from '../../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../../src/workloads/storage.ts'
 import type { VolumeBinding } from '../../core/groups.ts'
-import { lackOf, type Misfit } from '../../core/reasons.ts'
 
 export interface BoundVolumes {
   readonly binding: VolumeBinding
@@ -60,37 +60,35 @@ export function bindingFailure(
   binding: VolumeBinding | undefined,
   offer: Offer,
   room: Room,
-): Misfit | undefined {
+): Obstacle | undefined {
   const own = ownResources(offer, binding)
   if (binding?.used === true) {
-    if (binding.agent_id !== offer.agent_id.value) return { text: `its data is on ${binding.host}` }
+    if (binding.agent_id !== offer.agent_id.value)
+      return { kind: 'data_elsewhere', host: binding.host }
     const lost = Object.keys(binding.volumes).find(
       (folder) => volumeIn(own, volumeId(binding, folder)) === undefined,
     )
-    if (lost !== undefined)
-      return { text: `the volume ${volumeId(binding, lost)} is in use or missing` }
+    if (lost !== undefined) return { kind: 'volume_unavailable', id: volumeId(binding, lost) }
   }
-  const lack = lackOf(room.lacks(missingAmounts(template, own)))
+  const lack = shortageIn(room, missingAmounts(template, own))
   if (lack !== undefined) return lack
   const trial = room.copy()
   trial.take(missingAmounts(template, own))
   for (const [folder, megabytes] of Object.entries(ownStorage(template) ?? {})) {
     if (binding !== undefined && volumeIn(own, volumeId(binding, folder)) !== undefined) continue
     const taken = takeVolume(trial, megabytes)
-    if ('lacks' in taken) return taken
+    if ('kind' in taken) return taken
   }
   return undefined
 }
 
 /** A volume cannot span several resources. */
-export function takeVolume(
-  room: Room,
-  megabytes: number,
-): Resource | Required<Pick<Misfit, 'text' | 'lacks'>> {
-  const amounts = { cpus: 0, mem: 0, disk: megabytes }
-  if (room.lacks(amounts).length > 0) return { text: 'lacks disk', lacks: ['disk'] }
+export function takeVolume(room: Room, megabytes: number): Resource | Obstacle {
+  const amounts = toAmounts({ disk: megabytes })
+  const shortage = shortageIn(room, amounts)
+  if (shortage !== undefined) return shortage
   const [taken, ...others] = room.take(amounts)
-  return taken && others.length === 0 ? taken : { text: 'lacks disk in one piece', lacks: ['disk'] }
+  return taken && others.length === 0 ? taken : { kind: 'disk_in_pieces', wanted: megabytes }
 }
 
 /** Call this only if the instance fits. `newId` and `newOwner` are for a new binding. */

@@ -4,8 +4,8 @@ import { namedStoragePath } from '../../../../protocol/work/index.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { operations, type Room } from '../../../../src/framework/index.ts'
+import type { Obstacle } from '../../../../src/workloads/fit/obstacles.ts'
 import type { VolumeBinding } from '../../core/groups.ts'
-import type { Misfit } from '../../core/reasons.ts'
 import { isReserved, reservedFor, takeVolume, volumeId } from './bindings.ts'
 
 /** The one volume in the binding of named storage. */
@@ -47,17 +47,18 @@ export class NamedVolumes {
   }
 
   /** If that fails, it returns the reason, and this and `room` must not be used again. */
-  take(needs: readonly StorageNeed[], room: Room, isGroup = false): TakenStorage | Misfit {
+  take(needs: readonly StorageNeed[], room: Room, isGroup = false): TakenStorage | Obstacle {
     const role = this.#offer.allocation_info?.role ?? '*'
     const bindings = new Map<string, VolumeBinding>()
     const resources: Resource[] = []
     const steps: OfferOperation[] = []
     for (const need of needs) {
       const { name } = need
-      if (isGroup && this.#ofGroups.has(name)) return { text: 'is starting another instance' }
+      if (isGroup && this.#ofGroups.has(name))
+        return { kind: 'storage_starting', storage: shortName(name) }
       if (isGroup) this.#ofGroups.add(name)
       const found = this.#created.get(name) ?? this.#find(need) ?? this.#create(need, room, steps)
-      if ('text' in found) return found
+      if ('kind' in found) return found
       const [binding, volume] = found
       bindings.set(name, binding)
       const disk = {
@@ -69,26 +70,25 @@ export class NamedVolumes {
     return { bindings, resources, operations: steps }
   }
 
-  #find({ name, binding }: StorageNeed): readonly [VolumeBinding, Resource] | Misfit | undefined {
+  #find({ name, binding }: StorageNeed): readonly [VolumeBinding, Resource] | Obstacle | undefined {
     if (binding === undefined) return undefined
     const id = volumeId(binding, NAMED_FOLDER)
     const { agent_id, resources = [] } = this.#offer
+    const storage = shortName(name)
     if (binding.agent_id !== agent_id.value)
-      return binding.used
-        ? { text: `the storage ${shortName(name)} is on ${binding.host}` }
-        : undefined
+      return binding.used ? { kind: 'data_elsewhere', host: binding.host, storage } : undefined
     const volume = resources.find(({ disk }) => disk?.persistence?.id === id)
     if (volume !== undefined) return [binding, volume]
-    return binding.used ? { text: `has not offered the storage ${shortName(name)}` } : undefined
+    return binding.used ? { kind: 'storage_unavailable', storage } : undefined
   }
 
   #create(
     { name, size, newId: id, owner }: StorageNeed,
     room: Room,
     steps: OfferOperation[],
-  ): readonly [VolumeBinding, Resource] | Misfit {
+  ): readonly [VolumeBinding, Resource] | Obstacle {
     const taken = takeVolume(room, size)
-    if ('lacks' in taken) return taken
+    if ('kind' in taken) return taken
     const { agent_id, hostname: host, allocation_info } = this.#offer
     const reserved = reservedFor(taken, id, allocation_info?.role ?? '*', owner)
     const volume: Resource = {

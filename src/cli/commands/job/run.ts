@@ -16,7 +16,7 @@ import { type ClusterClient, withCluster } from '../../../cluster/connection.ts'
 import * as option from '../../../settings/option.ts'
 import type { Values } from '../../../settings/settings.ts'
 import { connectionSettings, outputSettings } from '../../../settings/shared-settings.ts'
-import { applyWork, noteWarnings, renderChanges, withWarnings } from '../../../submit/applying.ts'
+import { applyWork, noteWarnings, renderChanges } from '../../../submit/applying.ts'
 import {
   callScheduler,
   describeJob,
@@ -344,7 +344,7 @@ async function submitOne(client: ClusterClient, work: Work, key: string): Promis
     fields: [],
   }
   return {
-    changes: isRepeated ? [unchanged] : await withWarnings(client, packed.documents, changes),
+    changes: isRepeated ? [unchanged] : changes,
     runs: [{ name, submission, isRepeated }],
     isUnlisted: submission.run === undefined,
   }

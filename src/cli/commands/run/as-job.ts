@@ -102,9 +102,10 @@ async function runningTask({ client, name, terminal }: Given, signal: AbortSigna
     const tasks = own === undefined ? [] : await allTasks(client)
     const task = tasks.find(({ task_id }) => task_id.value === own?.task_id)
     if (task?.state === 'TASK_RUNNING') return task
-    const isNews = run.reason !== said && run.reasons?.some(({ code }) => code !== 'AWAITS_OFFER')
-    if (isNews) terminal.note(`${name}: ${run.reason}`)
-    said = run.reason
+    // The free amounts in a message change with each task that starts or ends.
+    const codes = run.reasons?.flatMap(({ code }) => (code === 'AWAITS_OFFER' ? [] : code)).join()
+    if (codes && codes !== said) terminal.note(`${name}: ${run.reason}`)
+    said = codes
   }
   return undefined
 }

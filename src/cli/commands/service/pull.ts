@@ -25,7 +25,7 @@ import { exactWorkload, namesInRole, resolveWorkloads } from '../../../submit/na
 import { type Listing, renderListing } from '../../../terminal/listing.ts'
 import { labelOf, labels } from '../../../workloads/import/compose/site.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
-import { checkRoom, follow } from './updates.ts'
+import { follow, noteRoom } from './updates.ts'
 
 interface Row extends NewestImage {
   readonly service: string
@@ -77,11 +77,11 @@ export const pull = clusterCommand({
         due.filter(({ service }) => outdated.includes(service)),
       )
     for (const name of outdated) {
-      const warn = await checkRoom(client, name, (await describeService(client, name)).document)
       const own = rows.filter(({ service }) => service === name)
-      if (own.some(isUnknown)) await pullImages(client, name, localAuthor())
-      else await updateImages(client, name, own, localAuthor())
-      warn(terminal)
+      const answer = own.some(isUnknown)
+        ? await pullImages(client, name, localAuthor())
+        : await updateImages(client, name, own, localAuthor())
+      noteRoom(name, answer, terminal)
     }
     // Standard output is for the list.
     const progress =

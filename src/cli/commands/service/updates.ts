@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
   PromoteService,
+  type Reason,
   RebalanceService,
   RestartService,
   RevertService,
@@ -10,7 +11,6 @@ import {
 } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
 import { defined } from '../../../base/defined.ts'
-import { visibleAgents } from '../../../cluster/agents.ts'
 import {
   type ClusterClient,
   type ConnectionOptions,
@@ -32,7 +32,7 @@ import {
   withConsent,
 } from '../../../submit/client.ts'
 import { exactWorkload } from '../../../submit/names.ts'
-import { exactName, fieldChanges, noRoomFor, renderFieldChanges } from '../../../submit/planning.ts'
+import { exactName, fieldChanges, renderFieldChanges } from '../../../submit/planning.ts'
 import { readWork } from '../../../submit/reading.ts'
 import { unreadableEntities } from '../../../submit/reverts.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
@@ -204,11 +204,13 @@ function printOutcome({ name, outcome, state, version }: ServiceState, terminal:
   terminal.note(`For the details: meseta service info ${name}`)
 }
 
-/** Call this before the instances are replaced. Returns a function that prints the warning. */
-export async function checkRoom(client: ClusterClient, name: string, document: object) {
-  const agents = await visibleAgents(client)
-  const warning = await noRoomFor(client, name, document as ServiceDocument, agents)
-  return (terminal: Terminal) => warning && terminal.note(`warning: service ${name} ${warning}`)
+export function noteRoom(
+  name: string,
+  answer: { warnings?: readonly Reason[] },
+  terminal: Terminal,
+): void {
+  for (const { message } of answer.warnings ?? [])
+    terminal.note(`warning: service ${name} ${message}`)
 }
 
 export const promote = clusterCommand({
@@ -241,14 +243,8 @@ export const revert = clusterCommand({
     const before = await describeService(client, name)
     const versions = await listVersions(client, name)
     const wanted = versions.find(({ number }) => number === (version ?? before.reverts_to))
-    // During an update, the old instances are still there.
-    const restarts =
-      before.service.state === 'running' &&
-      wanted?.document.place !== undefined &&
-      fieldChanges(before.document, wanted.document).some((each) => each.restarts)
-    const warn = restarts ? await checkRoom(client, name, wanted.document) : undefined
     const revert_service = defined({ name, author: localAuthor(), version })
-    await callScheduler(client, RevertService, { revert_service })
+    const answer = await callScheduler(client, RevertService, { revert_service })
     const after = await describeService(client, name)
     terminal.out(`${name} returns to version ${after.service.version}\n`)
     terminal.out(renderFieldChanges(fieldChanges(before.document, after.document)))
@@ -260,7 +256,7 @@ export const revert = clusterCommand({
       terminal.note(
         `They refuse requests, but nothing is lost. To use them again, apply a corrected newer version, or run: meseta service revert ${advisedName(client, name)} ${before.service.version}`,
       )
-    warn?.(terminal)
+    noteRoom(name, answer, terminal)
   },
 })
 
@@ -280,13 +276,11 @@ export const restart = clusterCommand({
   },
   async run({ operands, options, client, terminal }) {
     const name = await exactWorkload(client, 'service', operands[0]!)
-    const { document } = await describeService(client, name)
-    const warn = await checkRoom(client, name, document)
-    await callScheduler(client, RestartService, {
+    const answer = await callScheduler(client, RestartService, {
       // COMPAT(0.9.0): without `images`, its scheduler takes the newest ones.
       restart_service: { name, author: localAuthor(), images: {} },
     })
-    warn(terminal)
+    noteRoom(name, answer, terminal)
     return follow(client, new Map([[name, undefined]]), terminal, { connection: options })
   },
 })

@@ -1,0 +1,53 @@
+/** Warns of services and jobs that would not run even in an idle cluster. */
+import type { Finding, Reason } from '../../../protocol/work/index.ts'
+import { type Amounts, addAmounts, noAmounts } from '../../../src/workloads/fit/amounts.ts'
+import { idleMetricText } from '../../../src/workloads/fit/obstacles.ts'
+import { quotaExcess, quotaUseOf } from '../../../src/workloads/fit/quota.ts'
+import type {
+  JobDocument,
+  ServiceDocument,
+  Template,
+  WorkloadDocuments,
+} from '../../../src/workloads/spec.ts'
+import { eachDocument } from '../../../src/workloads/uses.ts'
+import { because, maybe } from '../core/reasons.ts'
+import { rolesOfName, topRoleOf } from '../core/roles.ts'
+import type { Core } from '../core/state.ts'
+import { OUTDATED_MS } from '../core/survey.ts'
+import { trialsOf } from './trial.ts'
+
+/** Empty without a survey, and while a new master still waits for its agents. */
+export function unfitWarnings(state: Core, documents: WorkloadDocuments): Finding[] {
+  const trials = state.surveyor.isFresh(OUTDATED_MS) ? trialsOf(state) : undefined
+  if (trials === undefined || trials.survey.awaited.length > 0) return []
+  /** By top-level role: what the services so far need together. */
+  const lasting = new Map<string, Amounts>()
+  return eachDocument(documents).flatMap(({ kind, name, document }) => {
+    const count = countAtOnce(state, kind, name, document)
+    const top = topRoleOf(rolesOfName(state.roles, name).main)
+    const beside = lasting.getOrInsertComputed(top, noAmounts)
+    const use = quotaUseOf(document, count)
+    const excess = quotaExcess(top, trials.survey.limits.get(top) ?? {}, use, beside)
+    if (kind === 'service') addAmounts(beside, use)
+    const isSpare = document.class === 'spare'
+    const question = { name, template: document as Template, place: document.place, isSpare }
+    const metric = trials.metric('idle', { ...question, count: kind === 'job' ? count : 1 })
+    const all: Array<Reason | undefined> = [
+      metric && because('FITS_NOWHERE', `fits on no agent: ${idleMetricText(metric)}`),
+      maybe('QUOTA_REACHED', excess),
+    ]
+    return all.flatMap((reason) => (reason === undefined ? [] : { ...reason, kind, name }))
+  })
+}
+
+/** The tasks of an array can take turns. A service without a count keeps the one that it has. */
+function countAtOnce(
+  { workloads }: Core,
+  kind: string,
+  name: string,
+  document: ServiceDocument | JobDocument,
+): number {
+  if (!('update' in document)) return document.together ? document.count : 1
+  const present = workloads.get(`${kind}/${name}`)?.wanted()[0].count
+  return document.scale?.min ?? document.count ?? present ?? 1
+}
