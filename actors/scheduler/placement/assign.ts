@@ -125,12 +125,11 @@ export class Assignment implements Placer {
       const isOpen = (each: RemainingOffer) => fitsQuotas && !isWithheld(want, each, gate)
       const search = progress.searchFor(usable, request, this.#free)
       const avoided = request.binding?.used ? [] : (group.agentsToAvoid?.(pendingTask) ?? [])
-      const without = (ids: readonly string[]) =>
-        new OfferSearch(usable, request).best(
-          (each) => isOpen(each) && !ids.includes(each.offer.agent_id.value),
-        )
+      const without = (ids: readonly string[], offers = new OfferSearch(usable, request)) =>
+        offers.best((each) => isOpen(each) && !ids.includes(each.offer.agent_id.value))
+      const shared = avoided.length === 0 ? search.unsuspected : undefined
       const other =
-        (suspected.length > 0 ? without([...avoided, ...suspected]) : undefined) ??
+        (suspected.length > 0 ? without([...avoided, ...suspected], shared?.()) : undefined) ??
         (avoided.length > 0 ? without(avoided) : undefined)
       const best = other ?? search.offers.best(isOpen)
       if (best && !other && progress.awaitsOtherHost(pendingTask, avoided)) {
