@@ -38,7 +38,7 @@ test('a service that waits for its full host is not explained by the others alon
   await w.reaches('first', 'running')
   await w.apply({ service: { second: { ...sleeping, count: 2, place: { max_per: { host: 1 } } } } })
   await w.world.advance(30_000)
-  assert.match((await w.service('second')).reason, /limited by host; no other agent has offered/)
+  assert.match((await w.service('second')).reason, /a1: lacks cpus .*; a2: .*limited by host$/)
   await w.stop()
 })
 
