@@ -132,7 +132,7 @@ const runState = Type.Object({
     stopped: Type.Optional(Uint32),
   }),
   usage: Type.Optional(RunUsage),
-  /** The last task of each index. One answer has up to 10,000 of them, and a few of each run. */
+  /** The last task of each index. One answer has up to 10,000 of them, as a message allows, and a few of each run. */
   tasks: Type.Array(Type.Object(recordedTask)),
   /** The first few tasks that have failed for good. Absent: none. */
   failed_tasks: Type.Optional(Type.Array(Type.Object(recordedTask))),

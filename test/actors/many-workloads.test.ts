@@ -21,6 +21,12 @@ function clientOf(w: WorkWorld, role = '') {
   return { client: { role, subjects: {}, scheduler: { send } }, sent }
 }
 
+async function addFleet(w: WorkWorld, count: number): Promise<void> {
+  const options = Value.Default(simulatedAgents.options, { count })
+  const context = { ports: w.world.ports('fleet'), cluster: 'meseta', node: 'fleet' }
+  await w.world.start('fleet', { children: await simulatedAgents.children(options, context) })
+}
+
 test('a whole name is found without a list of all, and a prefix with one', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   const job = { command: 'true' }
@@ -90,9 +96,7 @@ test('the notable services and jobs are those that may need attention, on any pa
 
 test('a large cluster rests while a job waits at its limit, and starts it when that is raised', async () => {
   const w = await WorkWorld.start({ agents: 0 })
-  const options = Value.Default(simulatedAgents.options, { count: 101 })
-  const context = { ports: w.world.ports('fleet'), cluster: 'meseta', node: 'fleet' }
-  await w.world.start('fleet', { children: await simulatedAgents.children(options, context) })
+  await addFleet(w, 101)
   const master = (call: object) => w.request('meseta.master.call', call)
   const metric = async (wanted: string) =>
     (await master({ type: 'GET_METRICS' })).get_metrics.metrics.find(({ name }) => name === wanted)
@@ -111,6 +115,18 @@ test('a large cluster rests while a job waits at its limit, and starts it when t
   assert.is(await metric('master/offers_made'), offers)
   await limit(1)
   await w.until(async () => (await metric('master/tasks_finished')) === 1, 3000)
+  await w.stop()
+})
+
+test('the answer about a run leaves out the tasks that a message cannot hold', async () => {
+  const w = await WorkWorld.start({ agents: 0, broker: { maxPayload: 32_768 } })
+  await addFleet(w, 3)
+  await w.apply({ job: { sweep: { command: 'sleep 0', count: 350 } } })
+  await w.call({ type: 'START_JOB', start_job: { name: 'sweep' } })
+  const get_run = { name: 'sweep', run: 1 }
+  await w.until(async () => (await w.call({ type: 'GET_RUN', get_run })).get_run.run.ended)
+  const { get_job } = await w.call({ type: 'GET_JOB', get_job: { name: 'sweep' } })
+  assert.equal([get_job.runs[0].progress.finished, get_job.runs[0].tasks_omitted], [350, true])
   await w.stop()
 })
 

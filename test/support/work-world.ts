@@ -10,7 +10,7 @@ import schedulerModule from '../../actors/scheduler/index.ts'
 import { decode, encode } from '../../protocol/codec.ts'
 import type { Consent, WorkCall } from '../../protocol/work/index.ts'
 import type { Node, NodeModule } from '../../src/runtime/index.ts'
-import { type World, world } from './nodes.ts'
+import { type World, type WorldOptions, world } from './nodes.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers, looked into by tests
 type Answer = any
@@ -30,6 +30,7 @@ export interface WorkWorldOptions {
   readonly agent?: object
   /** As for `world`. */
   readonly ioMs?: number
+  readonly broker?: WorldOptions['broker']
 }
 
 export class WorkWorld {
@@ -49,7 +50,11 @@ export class WorkWorld {
 
   private constructor(options: WorkWorldOptions) {
     this.#options = options
-    this.world = world({ seed: options.seed ?? 1, ioMs: options.ioMs ?? 0 })
+    this.world = world({
+      seed: options.seed ?? 1,
+      ioMs: options.ioMs ?? 0,
+      broker: options.broker ?? {},
+    })
   }
 
   get #schedulers(): string[] {

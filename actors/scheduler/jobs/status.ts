@@ -24,8 +24,9 @@ import { isQueued, limitMs, runsWithTurn } from './reconciler.ts'
 import { ownSettings } from './settings.ts'
 import { usageFrom } from './task-usage.ts'
 
-/** Maximum number of tasks in one answer, which must fit into a message. */
+/** Maximum number of tasks in one answer. It has fewer if a message may not hold them with long names. */
 const TASKS_MAX = 10_000
+const TASK_BYTES_MAX = 512
 /** How many are listed of a run whose tasks do not fit. */
 const FIRST_TASKS = 3
 
@@ -65,7 +66,7 @@ export class RunDescriber {
   constructor(state: PlacementState, sees?: SeesFramework, room = TASKS_MAX) {
     this.#sees = sees
     this.#state = state
-    this.#room = room
+    this.#room = Math.min(room, state.cx.maxPayload / TASK_BYTES_MAX)
   }
 
   describe(job: Job, run: Run): RunState {
