@@ -21,7 +21,7 @@ export async function awaitDrained(
   clock: Parameters<typeof sleep>[0] = realTime,
 ): Promise<void> {
   for (let former: string | undefined; ; await sleep(clock, pollMs)) {
-    const { get_agents } = await client.master(GetAgents)
+    const { get_agents } = await client.master(GetAgents, { named: id })
     const found = get_agents.agents.find((agent) => idOf(agent) === id)
     if (found !== undefined && found.drain_info?.state !== 'DRAINING') return
     if (get_agents.recovered_agents.some((info) => info.id?.value === id)) continue
@@ -55,7 +55,7 @@ export async function activateAgent(
     await client.master(ReactivateAgent, { reactivate_agent: { agent_id: { value: id } } })
   } catch (error) {
     if (codeOf(error) !== 'CONFLICT') throw error
-    const agent = (await agentsOf(client)).find((each) => idOf(each) === id)
+    const agent = (await agentsOf(client, id)).find((each) => idOf(each) === id)
     const { message } = error as Error
     if (agent === undefined)
       throw new CommandError(

@@ -16,6 +16,7 @@ import {
   qualifyName,
   roleOfName,
 } from '../../protocol/work/names.ts'
+import type { Selection } from '../../protocol/work/selection.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import { readList } from '../base/paging.ts'
 import type { ClusterClient, ConnectionOptions } from '../cluster/connection.ts'
@@ -137,12 +138,13 @@ export async function describeJob(client: ClusterClient, name: string) {
   return (await callScheduler(client, GetJob, { get_job: { name } })).get_job
 }
 
-export async function listServices(client: ClusterClient) {
-  return (await callScheduler(client, GetServices, {})).get_services.services
+/** @param selection COMPAT(0.9.0): its schedulers list all. */
+export async function listServices(client: ClusterClient, selection: Selection = {}) {
+  return (await callScheduler(client, GetServices, selection)).get_services.services
 }
 
-export async function listJobs(client: ClusterClient) {
-  return (await callScheduler(client, GetJobs, {})).get_jobs.jobs
+export async function listJobs(client: ClusterClient, selection: Selection = {}) {
+  return (await callScheduler(client, GetJobs, selection)).get_jobs.jobs
 }
 
 export async function listVersions(client: ClusterClient, name: string) {

@@ -11,7 +11,7 @@ import { GetContainers } from '../../../protocol/operator/index.ts'
 import type { AgentState, ContainerState } from '../../../protocol/v1/state.ts'
 import { mebibyte } from '../../base/bytes.ts'
 import { CommandError, exitCodes, usage } from '../../base/command-error.ts'
-import { agentsOf, idOf } from '../../cluster/agents.ts'
+import { agentsOf, findAgent, idOf } from '../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'
 import { agentFor, type ContainerRef, endOf, findContainer } from '../../cluster/containers.ts'
 import * as option from '../../settings/option.ts'
@@ -148,9 +148,8 @@ const ls = clusterCommand({
   shared: outputSettings,
   own: agentSetting,
   async run({ client, options, terminal }) {
-    const agents = await agentsOf(client)
-    const wanted = options.agent === '' ? undefined : await agentFor(client, options.agent)
-    const asked = agents.filter((agent) => wanted === undefined || idOf(agent) === wanted)
+    const asked =
+      options.agent === '' ? await agentsOf(client) : [await findAgent(client, options.agent)]
     const rows = await Promise.all(asked.map((agent) => containersOn(client, agent)))
     terminal.out(renderListing(listing, rows.flat(), options.output, terminal))
   },

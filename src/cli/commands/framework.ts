@@ -99,7 +99,7 @@ const info = clusterCommand({
     if (options.output === 'json') return terminal.out(renderJson(framework))
     if (options.output === 'name') return terminal.out(`${idOf(row)}\n`)
     const { framework_info } = framework
-    const { get_tasks } = await client.master(GetTasks)
+    const { get_tasks } = await client.master(GetTasks, { brief: true })
     const tasks = [...get_tasks.tasks, ...get_tasks.unreachable_tasks].filter(
       ({ framework_id }) => framework_id.value === idOf(row),
     )

@@ -126,7 +126,7 @@ async function warnOfUnknownHosts(
   hostnames: readonly string[],
   terminal: Terminal,
 ): Promise<void> {
-  const { agents, recovered_agents } = (await client.master(GetAgents)).get_agents
+  const { agents, recovered_agents } = (await client.master(GetAgents, { brief: true })).get_agents
   const known = [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]
   const keys = new Set(known.map(machineKey))
   for (const hostname of hostnames) {

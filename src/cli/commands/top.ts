@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import Type from 'typebox'
-import { agentCandidates } from '../../cluster/agents.ts'
+import { hostNames } from '../../cluster/agents.ts'
 import { idFilter } from '../../cluster/ids.ts'
 import { firstTaskAdvice } from '../../cluster/login.ts'
 import { type ContainerUsage, UsageReader } from '../../cluster/usage.ts'
@@ -38,8 +38,8 @@ export const topCommand = clusterCommand({
     const { agent, output, lines, sort } = options
     const reader = new UsageReader(client)
     const look = async () => {
-      const agents = await agentCandidates(client)
-      const hosts = new Map(agents.map(({ id, agent }) => [id, agent.agent_info.hostname]))
+      const hosts = await hostNames(client)
+      const agents = [...hosts].map(([id, hostname]) => ({ id, names: [hostname] }))
       const isMeant = idFilter('agent', agent, agents)
       return { hosts, usage: await reader.look([...hosts.keys()].filter(isMeant)) }
     }

@@ -2,8 +2,8 @@
 import type { QuotaConfig } from '../../../protocol/v1/quota.ts'
 import { usage } from '../../base/command-error.ts'
 import { nearest } from '../../base/input/suggestions.ts'
-import { agentsOf } from '../../cluster/agents.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
+import { readSummary } from '../../cluster/summary.ts'
 import {
   formatFault,
   fromMillis,
@@ -11,7 +11,6 @@ import {
   parseQuantities,
   parseResources,
 } from '../../resources/index.ts'
-import { amountsOf } from '../../terminal/amounts.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
 export type Amounts = NonNullable<QuotaConfig['limits']>
@@ -54,12 +53,12 @@ export async function warnOfUnknownResources(
   { guarantees = {}, limits = {} }: QuotaConfig,
   terminal: Terminal,
 ): Promise<void> {
-  const agents = await agentsOf(client)
-  const known = new Set(agents.flatMap((agent) => [...amountsOf(agent.total_resources).keys()]))
+  const { agents, resources } = await readSummary(client)
+  const known = new Set(resources.map(({ name }) => name))
   for (const name of new Set([...Object.keys(guarantees), ...Object.keys(limits)])) {
     if (known.has(name)) continue
     const near = meantName(name) ?? nearest(name, [...known])
-    if (agents.length === 0 && near === undefined) continue
+    if (agents.active + agents.inactive === 0 && near === undefined) continue
     const hint = near === undefined ? '' : ` Did you mean ${near}?`
     terminal.note(`warning: no agent has a resource called ${name}.${hint}`)
   }

@@ -41,15 +41,16 @@ export async function refuseHoldings(
 
 /** Nothing if the cluster runs without a scheduler. One that is only away may hold secrets. */
 async function atScheduler(client: ClusterClient, role: string): Promise<string[]> {
+  const selection = { containing: `${role}/` }
   const lists = {
-    service: listServices,
-    job: listJobs,
-    secret: listSecrets,
-    storage: listNamedStorage,
+    service: () => listServices(client, selection),
+    job: () => listJobs(client, selection),
+    secret: () => listSecrets(client),
+    storage: () => listNamedStorage(client),
   }
   const found = await Promise.all(
     Object.entries(lists).map(async ([kind, list]) =>
-      (await list(client))
+      (await list())
         .filter(({ name }) => isWithin([role], roleOfName(name)))
         .map(({ name }) => `the ${kind} ${name}`),
     ),

@@ -158,7 +158,7 @@ const rm = clusterCommand({
     const { teams } = await teamsOf(client)
     const team = findTeam(teams, name)
     const teamRoles = new Map(teams.map((each) => [each.name, each.settings]))
-    const work = (await workOf(client)).filter(
+    const work = (await workOf(client, name)).filter(
       (each) => teamOfRole({ teamRoles }, roleOfName(each))?.name === name,
     )
     if (work.length > 0)
@@ -204,11 +204,13 @@ function warnOfUsers(
   for (const line of userWarnings(name, users, all, members)) note(`warning: ${line}`)
 }
 
-/** The names of all services and jobs; none if the cluster has no scheduler. */
-async function workOf(client: ClusterClient): Promise<string[]> {
-  const all = await Promise.all([listServices(client), listJobs(client)]).catch(
-    ignoreCodes('NO_SCHEDULER'),
-  )
+/** The names of at least the services and jobs in a role and below it; none without a scheduler. */
+async function workOf(client: ClusterClient, role: string): Promise<string[]> {
+  const selection = { containing: `${role}/` }
+  const all = await Promise.all([
+    listServices(client, selection),
+    listJobs(client, selection),
+  ]).catch(ignoreCodes('NO_SCHEDULER'))
   return all?.flat().map(({ name }) => name) ?? []
 }
 
