@@ -1,6 +1,7 @@
 /**
  * Times what users wait for: the commands, the pages of the web UI and the calls of the SDKs. It does
  * so on a cluster with 100 of each thing, and on one with 10,000, to show what grows too fast.
+ * It prints each row on stderr as it is measured, and the table at the end.
  * The pages need Chromium and the Python SDK its environment: `node src/setup.mjs --all`.
  *
  * node build/benchmarks/responsiveness.js [--quick] [--json] [--rows PATTERN] [--sizes 100,10000]
@@ -14,7 +15,8 @@ import { startBenchCluster } from './support/bench-cluster.ts'
 import { type FilledCluster, fillCluster } from './support/responsiveness/cluster.ts'
 import { commandRows } from './support/responsiveness/commands.ts'
 import { pageRows } from './support/responsiveness/pages.ts'
-import { ROW_TIMEOUT_MS, type Row, type Sequence } from './support/responsiveness/row.ts'
+import { progress } from './support/responsiveness/progress.ts'
+import { type Row, type Sequence, timeLimits } from './support/responsiveness/row.ts'
 import { clientRows, frameworkRows } from './support/responsiveness/sdk.ts'
 import { median } from './support/statistics.ts'
 
@@ -55,6 +57,7 @@ const results = new Map<string, Result>()
 async function measureSize(size: number, column: number): Promise<void> {
   await using closing = new AsyncDisposableStack()
   const bench = closing.adopt(await startBenchCluster(), ({ stop }) => stop())
+  progress(`filling a cluster with ${size} of each thing`)
   const cluster = await fillCluster(bench, size, flags.profile && `${flags.profile}/${size}`)
   closing.defer(cluster.fleet.kill)
   await settle(cluster)
@@ -85,9 +88,12 @@ async function measureAll(
         samples: sizes.map(() => []),
       }))
       try {
-        result.samples[column]!.push(await measure(cluster, row))
+        const sample = await measure(cluster, row)
+        result.samples[column]!.push(sample)
+        progress(`${row.name}: ${sample.ms.toFixed(0)} ms (CPU: ${busiestOf(sample.cpuMs)})`)
       } catch (error) {
         result.problem = `with ${cluster.size}: ${(error as Error).message.trim()}`
+        progress(`${row.name} failed ${result.problem}`)
         break
       }
     }
@@ -103,16 +109,16 @@ async function measure(cluster: FilledCluster, row: Row): Promise<Sample> {
   await row.prepare?.()
   const before = await usage()
   const beginMs = performance.now()
-  await Promise.race([row.run(), failLater()])
+  await Promise.race([row.run(), failAfter(timeLimits[row.kind])])
   const ms = performance.now() - beginMs
   if (row.kind !== 'read') await settle(cluster)
   const used = Object.entries(await usage()).map(([name, cpuMs]) => [name, cpuMs - before[name]!])
   return { ms, cpuMs: Object.fromEntries(used) }
 }
 
-async function failLater(): Promise<never> {
-  await sleep(ROW_TIMEOUT_MS, undefined, { ref: false })
-  throw new Error(`it took over ${ROW_TIMEOUT_MS / 1000} s`)
+async function failAfter(limitMs: number): Promise<never> {
+  await sleep(limitMs, undefined, { ref: false })
+  throw new Error(`it took over ${limitMs / 1000} s`)
 }
 
 function cpuMsOfNodes({ nodes }: FilledCluster): Record<string, number> {
@@ -126,6 +132,15 @@ async function settle(cluster: FilledCluster): Promise<void> {
     await sleep(SETTLE_STEP_MS)
     if (total() - before <= SETTLE_STEP_MS / 5) return
   }
+}
+
+/** The two processes that worked most, with their CPU time. */
+function busiestOf(cpuMs: Sample['cpuMs']): string {
+  return Object.entries(cpuMs)
+    .sort(([, a], [, b]) => b - a)
+    .slice(0, 2)
+    .map(([who, used]) => `${who} ${used.toFixed(0)}`)
+    .join(', ')
 }
 
 function lineOf(name: string, { kind, samples, problem }: Result) {
@@ -157,15 +172,11 @@ else {
   const head = ['', ...sizes.map((size) => `ms with ${size}`), 'growth', 'most CPU ms', 'misses']
   const table = new Table({ head, style: { head: [], border: [], compact: true } })
   for (const { name, ms, growth, cpuMs, misses, problem } of lines) {
-    const busiest = Object.entries(cpuMs)
-      .sort(([, a], [, b]) => b - a)
-      .slice(0, 2)
-    const cpu = busiest.map(([who, used]) => `${who} ${used.toFixed(0)}`).join(', ')
     table.push([
       name,
       ...ms.map((each) => each.toFixed(0)),
       growth.toFixed(1),
-      cpu,
+      busiestOf(cpuMs),
       problem ? 'failed' : misses.join(', '),
     ])
   }

@@ -25,10 +25,11 @@ import {
 } from '../bench-cluster.ts'
 import { Order } from '../entity-orders.ts'
 import { applyWork, schedulerClient } from '../work.ts'
+import { progress } from './progress.ts'
 
 const IN_FLIGHT = 128
 const PART = 1000
-const POLL_MS = 500
+const POLL_MS = 2000
 
 export interface FilledCluster {
   readonly bench: BenchCluster
@@ -93,6 +94,7 @@ export async function fillCluster(
     const flags = [`--count=${size}`, '--task-ms=-1']
     fleet = await bench.start(simulatedAgentsModule, flags, { name: 'fleet' })
   })
+  progress(`added ${size} agents`)
   await Promise.all([
     start('scheduler', 'scheduler', directory()),
     start('gateway', 'gateway', `--listen=${address}`),
@@ -105,6 +107,7 @@ export async function fillCluster(
     ),
   ])
   await Promise.all([addEntities(bench, size), addVariables(bench, size)])
+  progress('added the entities and variables')
   const ids = await addWork(bench, size)
   return { bench, size, nodes, web: `http://${address}`, ids, fleet }
 }
@@ -141,20 +144,24 @@ async function addWork(bench: BenchCluster, size: number): Promise<FilledCluster
     place: { on: { kind: 'real' } },
   }
   await applyInParts(client, 'service', { shell, ...numbered('service', size, () => service) })
+  progress('added the services')
   const jobOf = (index: number) =>
     [forEver, { ...forEver, role: 'limited' }][index % 10] ?? { ...forEver, command: 'sleep 0' }
   const jobs = { ...numbered('job', size, jobOf), sweep: { ...forEver, count: size } }
   await applyInParts(client, 'job', jobs)
+  progress('added the jobs')
   const names = Object.entries(jobs).map(([name, job]) =>
     'role' in job ? `${job.role}/${name}` : name,
   )
   await forEachIndex(names.length, (index) =>
     callScheduler(client, StartJob, { start_job: { name: names[index]! } }),
   )
+  progress('started the runs')
   const running = 2 * size + Math.ceil(size / 10) + 1
   for (; ; await sleep(POLL_MS)) {
     const { metrics } = (await operator.master({ type: 'GET_METRICS' })).get_metrics
     const count = metrics.find(({ name }) => name === 'master/tasks_running')?.value
+    progress(`${count} of ${running} tasks run`)
     if (count === running && (await hasOnlyLimitedWaiting(client))) break
   }
   const { tasks } = (await operator.master({ type: 'GET_TASKS' })).get_tasks

@@ -11,13 +11,12 @@ import { join } from 'node:path'
 import { environmentFor } from '../../../src/bench/processes.ts'
 import { installedFile } from '../../../src/installed.ts'
 import { type FilledCluster, forEver, numbered, service } from './cluster.ts'
-import { ROW_TIMEOUT_MS, type Row, type Sequence } from './row.ts'
+import { type Row, type Sequence, timeLimits } from './row.ts'
 
 const reads = [
   'version',
   '--help',
   'status',
-  'doctor',
   'leader',
   'wait',
   'queue',
@@ -32,7 +31,6 @@ const reads = [
   'service storage service-0',
   'service routes',
   'service export service-0',
-  'service export',
   'service logs real/shell',
   'service exec real/shell true',
   'job ls',
@@ -43,7 +41,6 @@ const reads = [
   'job wait job-2',
   'job tasks sweep',
   'job export job-0',
-  'job export',
   'plan -f one.json',
   'task ls',
   'task ls --all',
@@ -129,6 +126,9 @@ const changes = [
  * `data.bin` has 60 MB, TENFOLD is 100000, and MOST is 10-99990.
  */
 const bulk = [
+  ['doctor'],
+  ['service export'],
+  ['job export'],
   ['plan -f all.json'],
   ['registry save registry.backup'],
   ['store save state.backup --node state'],
@@ -157,9 +157,9 @@ export function commandRows({ bench, size, ids }: FilledCluster): Record<Row['ki
     writeFileSync(join(cwd, name), JSON.stringify(work))
   writeFileSync(join(cwd, 'data.bin'), randomBytes(6000 * size))
   const env = { ...environmentFor(bench.url), MESETA_CLUSTER: bench.cluster }
-  const node = (...args: string[]) =>
+  const node = (kind: Row['kind'], ...args: string[]) =>
     new Promise<void>((resolve, reject) => {
-      const options = { cwd, env, timeout: ROW_TIMEOUT_MS, maxBuffer: Number.POSITIVE_INFINITY }
+      const options = { cwd, env, timeout: timeLimits[kind], maxBuffer: Number.POSITIVE_INFINITY }
       const child = execFile(process.execPath, args, options, (error, stdout, stderr) => {
         if (error === null) resolve()
         else reject(new Error(`${error.signal ?? `exit code ${error.code}`}: ${stderr || stdout}`))
@@ -175,10 +175,10 @@ export function commandRows({ bench, size, ids }: FilledCluster): Record<Row['ki
     return {
       name: `meseta ${line}`,
       kind,
-      run: () => node(installedFile('src/cli/main'), ...words),
+      run: () => node(kind, installedFile('src/cli/main'), ...words),
     }
   }
-  const reference: Row = { name: 'node -e 0', kind: 'read', run: () => node('-e', '0') }
+  const reference: Row = { name: 'node -e 0', kind: 'read', run: () => node('read', '-e', '0') }
   return {
     read: [[reference], ...reads.map((line) => [rowOf('read', line)])],
     change: changes.map((lines) => lines.map((line) => rowOf('change', line))),

@@ -2,7 +2,7 @@
 import type { Page } from 'playwright-core'
 import { browserFlags, browserMissing, findChromium } from '../../../test/support/browser.ts'
 import type { FilledCluster } from './cluster.ts'
-import { ROW_TIMEOUT_MS, type Row, type Sequence } from './row.ts'
+import { type Row, type Sequence, timeLimits } from './row.ts'
 
 const addresses = [
   '/',
@@ -80,7 +80,7 @@ async function openTab(
   const page = await closing
     .use(await driver.launch({ executablePath, args: browserFlags }))
     .newPage()
-  page.setDefaultTimeout(ROW_TIMEOUT_MS)
+  page.setDefaultTimeout(timeLimits.read)
   const session = await page.context().newCDPSession(page)
   await session.send('Performance.enable', { timeDomain: 'threadTicks' })
   const cpuMs = async () => {

@@ -16,5 +16,9 @@ export interface Row {
 /** Each row needs those before it, so these run too when it is selected. */
 export type Sequence = readonly Row[]
 
-/** A row that takes longer has failed. */
-export const ROW_TIMEOUT_MS = 60_000
+/** A row that takes longer has failed, ms. */
+export const timeLimits: Readonly<Record<Row['kind'], number>> = {
+  read: 15_000,
+  change: 15_000,
+  bulk: 60_000,
+}

@@ -9,7 +9,7 @@ import { installedFile } from '../../../src/installed.ts'
 import { pythonCommand } from '../../../test/support/python.ts'
 import { Order } from '../entity-orders.ts'
 import { type FilledCluster, reaching } from './cluster.ts'
-import { ROW_TIMEOUT_MS, type Row, type Sequence } from './row.ts'
+import { type Row, type Sequence, timeLimits } from './row.ts'
 
 const masterReads = [
   'GET_HEALTH',
@@ -41,7 +41,7 @@ export async function clientRows(
   { bench }: FilledCluster,
   closing: AsyncDisposableStack,
 ): Promise<Sequence[]> {
-  const options = { ...reaching(bench), timeoutMs: ROW_TIMEOUT_MS }
+  const options = { ...reaching(bench), timeoutMs: timeLimits.read }
   const close = (client: { close(): Promise<void> }) => client.close()
   const operator = closing.adopt(await connectOperator(options), close)
   const state = closing.adopt(await connectState({ ...options, nodes: ['state'] }), close)
