@@ -220,6 +220,63 @@ test('the tasks of a gang on other agents make no room', async () => {
   await c.master.stop()
 })
 
+/**
+ * `batch` has filled the first agent after `large` asked for 4 cpus. One of those tasks has ended,
+ * and its cpu is kept.
+ * @param ownCpus what `large` runs on a second agent
+ */
+async function nominated(ownCpus = 0) {
+  const c = await BusyCluster.start(shares, ...(ownCpus > 0 ? [ownCpus] : []))
+  const large = await c.occupant('large', ...(ownCpus > 0 ? [ownCpus] : []))
+  await c.addAgent([scalar('cpus', 4)])
+  const batch = await c.occupant('batch', ...ones(4))
+  await large.want(4)
+  await c.pass(1000)
+  for (const id of [...batch.running.keys()]) {
+    await batch.want(1)
+    await c.end(batch, id, 'TASK_FINISHED')
+    await c.pass(500)
+  }
+  await c.pass(3000)
+  await c.end(batch, 'batch-5', 'TASK_FINISHED')
+  return { c, batch, large }
+}
+
+test('a role that falls below its share as its tasks end leaves the room that is kept for a large task', async () => {
+  const { c, batch, large } = await nominated()
+  await batch.want(...ones(10))
+  for (const id of ['batch-6', 'batch-7', 'batch-8']) {
+    await c.pass(3000)
+    await c.end(batch, id, 'TASK_FINISHED')
+  }
+  await c.pass(1000)
+  assert.equal([large.cpus, batch.cpus, c.kills], [4, 0, []])
+  await c.master.stop()
+})
+
+test('a role below its share preempts beside kept room, and that room stays', async () => {
+  const { c, batch, large } = await nominated()
+  const web = await c.tenant('web')
+  await web.want(1)
+  await batch.want(...ones(10))
+  await c.pass(ROUND_MS)
+  assert.equal([c.kills, web.cpus, batch.cpus], [['batch-8 for web'], 1, 2])
+  for (const tenant of [batch, web])
+    for (const id of [...tenant.running.keys()]) await c.end(tenant, id, 'TASK_FINISHED')
+  await c.pass(1000)
+  assert.is(large.cpus, 4)
+  await c.master.stop()
+})
+
+test('a role below its share takes the room that is kept for a role above its own', async () => {
+  const { c } = await nominated(3)
+  const web = await c.tenant('web')
+  await web.want(1)
+  await c.pass(3000)
+  assert.equal([c.kills, web.cpus], [[], 1])
+  await c.master.stop()
+})
+
 test('room that a framework declines at first is kept for it', async () => {
   const c = await BusyCluster.start(shares, 4)
   const batch = await c.occupant('batch', ...ones(4))

@@ -32,16 +32,16 @@ import { type Bundle, bundleOf, EMPTY } from '../bundles/bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import { usableBy } from '../eligibility/eligibility.ts'
 import { refusedUntil } from '../eligibility/filters.ts'
-import { availableOf } from '../ledger/ledger.ts'
 import { termFor } from '../lending/account.ts'
 import { type Agent, type Client, NEVER } from '../model.ts'
+import { freeBesidePlans } from '../preemption/rooms.ts'
 import type { Demand } from '../requests/demand.ts'
 import { pauseDemand, restartWait, resumeDemand, waitingTasks } from '../requests/demands.ts'
 import { admits } from '../requests/need.ts'
 import { millisOf } from '../requests/requests.ts'
 import { KEEP_MS, KEEP_PART_MS, ROOM_OFFER_MS } from '../tuning.ts'
 import { placesIn } from './part.ts'
-import { endNomination, fill, isSuitable, setKept } from './rooms.ts'
+import { canStay, endNomination, fill, setKept } from './rooms.ts'
 import { isFull, isOnOffer, type NominatedRoom, type Nomination, tasksOf } from './state.ts'
 
 /**
@@ -75,7 +75,8 @@ export function checkNominations(cluster: Cluster, nowMs: number): void {
 }
 
 /**
- * Before each run: a plan ends the nominations on its agents, of its client, and within its quota.
+ * Before each run: a plan ends the nominations whose room it may take, those of its client, and
+ * those within its quota.
  */
 export function yieldToPreemption(cluster: Cluster, nowMs: number): void {
   const { preemption, nominations } = cluster
@@ -85,10 +86,7 @@ export function yieldToPreemption(cluster: Cluster, nowMs: number): void {
 }
 
 function canLast(cluster: Cluster, { demand, rooms }: Nomination): boolean {
-  return (
-    !hasPreemptionPlan(cluster, demand) &&
-    rooms.every(({ agent }) => isSuitable(cluster, demand, agent))
-  )
+  return !hasPreemptionPlan(cluster, demand) && rooms.every((room) => canStay(cluster, room))
 }
 
 /** Whether preemption makes room for the same client, or within the same quota. */
@@ -169,7 +167,7 @@ function isRequested(demand: Demand): boolean {
 function offerOf(cluster: Cluster, { nomination, agent, kept }: NominatedRoom): Bundle {
   const { client, need } = nomination.demand
   const needsPorts = need.ports > 0 || need.unique.some(({ name }) => name === 'ports')
-  const { resources } = usableBy(client, availableOf(cluster, agent), cluster.names)
+  const { resources } = usableBy(client, freeBesidePlans(cluster, agent), cluster.names)
   const isAdded = (each: Resource) =>
     !isRevocable(each) &&
     (isReserved(each) || isShared(each) || (needsPorts && each.name === 'ports'))

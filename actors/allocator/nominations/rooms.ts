@@ -33,6 +33,7 @@ import { refresh } from '../ledger/frameworks.ts'
 import { availableOf, hold, release } from '../ledger/ledger.ts'
 import type { Agent } from '../model.ts'
 import { changeOffers } from '../preemption/offers.ts'
+import { freeBesidePlans } from '../preemption/rooms.ts'
 import type { Demand } from '../requests/demand.ts'
 import { isEligible, waitingTasks } from '../requests/demands.ts'
 import { noteFreed } from '../runs/precedence.ts'
@@ -41,14 +42,23 @@ import { keepLimit, quotaKeptBy, releaseLimit } from './limit.ts'
 import { partOf, placesIn, usableFor } from './part.ts'
 import { isFull, isOnOffer, type NominatedRoom, type Nomination } from './state.ts'
 
-/**
- * Whether room for the demand may be kept on the agent. An agent with a plan is left to preemption,
- * and frameworks avoid an agent with planned maintenance.
- */
+/** Whether the demand may get a new room on the agent. An agent with a plan is left to preemption. */
 export function isSuitable({ preemption }: Cluster, demand: Demand, agent: Agent): boolean {
+  return isUsable(demand, agent) && !preemption?.rooms.has(agent)
+}
+
+/** Whether the room may stay on its agent. It stays beside plans that may not take what it keeps. */
+export function canStay({ preemption }: Cluster, { nomination, agent }: NominatedRoom): boolean {
+  const planned = preemption?.rooms.get(agent) ?? []
   return (
-    isEligible(demand, agent) && agent.maintenance === undefined && !preemption?.rooms.has(agent)
+    isUsable(nomination.demand, agent) &&
+    !planned.some(({ yielding }) => yielding.includes(nomination))
   )
+}
+
+/** Frameworks avoid an agent with planned maintenance. */
+function isUsable(demand: Demand, agent: Agent): boolean {
+  return isEligible(demand, agent) && agent.maintenance === undefined
 }
 
 /**
@@ -150,7 +160,7 @@ function removeRoom(cluster: Cluster, room: NominatedRoom, nowMs: number): void 
 
 /**
  * Replaces the room's resources in the ledger, and releases the limit that the room keeps.
- * Preemption counts kept resources as a pending offer: no task uses them, so a plan may take them.
+ * Preemption counts kept resources as a pending offer, because no task uses them.
  */
 export function setKept(cluster: Cluster, room: NominatedRoom, kept: Bundle): void {
   const { preemption } = cluster
@@ -167,9 +177,9 @@ export function setKept(cluster: Cluster, room: NominatedRoom, kept: Bundle): vo
   if (preemption) changeOffers(preemption, client, agent, kept, 1)
 }
 
-/** All that the room could have now: what it keeps, and what is free on its agent. */
+/** All that the room could have now: what it keeps, and what is free on its agent beside plans. */
 function reachOf(cluster: Cluster, { agent, kept }: NominatedRoom): Bundle {
-  const free = availableOf(cluster, agent)
+  const free = freeBesidePlans(cluster, agent)
   return kept === EMPTY ? free : bundleOf(add(free.resources, kept.resources), cluster.names)
 }
 
@@ -181,10 +191,10 @@ function reachOf(cluster: Cluster, { agent, kept }: NominatedRoom): Bundle {
  */
 export function fill(cluster: Cluster, room: NominatedRoom, nowMs: number): void {
   const { names, quotas, nominations } = cluster
-  const { nomination, agent, tasks, kept: before } = room
+  const { nomination, tasks, kept: before } = room
   const { demand } = nomination
   nominations.limited.delete(room)
-  if (isOnOffer(room) || waitingTasks(demand) === 0 || !isSuitable(cluster, demand, agent)) return
+  if (isOnOffer(room) || waitingTasks(demand) === 0 || !canStay(cluster, room)) return
   const { client, need } = demand
   const usable = usableFor(demand, reachOf(cluster, room), names)
   const quotaBefore = quotaKeptBy(room)

@@ -17,6 +17,9 @@
  * - projection: what each role will use once the planned preemptions have happened (projection.ts).
  * - stock: a count of the resources that tasks can use, from which the number of tasks that fit is
  *   computed.
+ * - nomination: room that is kept for one waiting task or gang as it comes free.
+ * - basis: what entitles waiting tasks to the resources of others: their role's guarantee, or its
+ *   share.
  * - preemptible: a task, an executor with its tasks, or a gang that may be killed.
  */
 
@@ -27,10 +30,19 @@ import type { Cluster } from '../cluster.ts'
 import { usableBy } from '../eligibility/eligibility.ts'
 import { availableOf, remainderOf } from '../ledger/ledger.ts'
 import type { Agent, Client } from '../model.ts'
+import type { NominatedRoom, Nomination } from '../nominations/state.ts'
+import { mayTake } from '../nominations/takeover.ts'
+import type { Demand } from '../requests/demand.ts'
 import { type Stock, stockOf } from '../requests/need.ts'
-import type { Projection } from './projection.ts'
+import type { Basis, Projection } from './projection.ts'
 import { stockAfter, type TasksOnAgent } from './rooms.ts'
 import type { PlannedRoom, Preemptible } from './state.ts'
+
+/** What a nomination keeps on the agent when the review begins. */
+interface KeptRoom extends Pick<NominatedRoom, 'nomination' | 'kept'> {
+  /** Whether the nomination's role has at most its fair share without this room. */
+  readonly isWithinShare: boolean
+}
 
 export class AgentView {
   readonly agent: Agent
@@ -44,8 +56,9 @@ export class AgentView {
   readonly #preemptibles: readonly Preemptible[]
   /** Resources of tasks that are being killed. */
   readonly #ending: Resources
-  /** Resources that are free, on offer, or about to be free. */
+  /** Resources that are free, on offer, kept, or about to be free. */
   readonly #unused: Bundle
+  readonly #keptRooms: readonly KeptRoom[]
   readonly #stocks = new Map<Client, Map<Bundle, Stock>>()
 
   /** Also enters the tasks that are being killed in the projection, as a loss of their roles. */
@@ -73,6 +86,11 @@ export class AgentView {
     this.#projection = projection
     this.#ending = sum(ending)
     this.#unused = remainderOf(agent.total, sum(staying), cluster.names)
+    this.#keptRooms = (cluster.nominations.rooms.get(agent) ?? []).map(({ nomination, kept }) => ({
+      nomination,
+      kept,
+      isWithinShare: projection.isWithinShare(nomination.demand.client),
+    }))
   }
 
   get hasEndingTasks(): boolean {
@@ -94,9 +112,31 @@ export class AgentView {
       .map((each) => (this.#projection.isTaken(each) ? { ...each, cost: 0 } : each))
   }
 
-  /** What a further room of the client could have without further victims, if offers were rescinded. */
-  stockFor(client: Client): Stock {
-    const stock = this.stockWith(client, this.#stockOf(client, this.#unused), this.#victims)
+  /**
+   * The nominations whose kept room the demand may take. A small share alone is not enough: while
+   * the room gathers, the roles whose tasks end there fall below their share, and would empty the
+   * room each time. So for a share, the nomination's role must have more than its own already, or
+   * the table of takeovers must allow it.
+   */
+  yieldingTo(demand: Demand, basis: Basis): Nomination[] {
+    const yields = ({ nomination, isWithinShare }: KeptRoom) =>
+      basis === 'guarantee' ||
+      !isWithinShare ||
+      nomination.demand === demand ||
+      mayTake(demand, nomination) !== 'never'
+    return this.#keptRooms.filter(yields).map(({ nomination }) => nomination)
+  }
+
+  /** What a further room of the demand could have without further victims, if offers were rescinded. */
+  stockFor(demand: Demand, basis: Basis): Stock {
+    const { client } = demand
+    const yielding = this.yieldingTo(demand, basis)
+    let unused = this.#unused
+    for (const { nomination, kept } of this.#keptRooms) {
+      if (yielding.includes(nomination)) continue
+      unused = remainderOf(unused, kept.resources, this.#cluster.names)
+    }
+    const stock = this.stockWith(client, this.#stockOf(client, unused), this.#victims)
     return stockAfter(stock, [...this.#roomOffers, ...this.rooms])
   }
 

@@ -284,16 +284,17 @@ export class PreemptionDecision {
   #confirmRoom(view: AgentView, room: PlannedRoom, basis: Basis): boolean {
     const { demand, agent, tasks } = room
     if (!isEligible(demand, agent) || agent.maintenance !== undefined) return false
+    room.yielding = view.yieldingTo(demand, basis)
+    const unused = view.stockFor(demand, basis)
     // Once the victims are gone, their resources belong to the room, even if guarantees lack some.
-    if (room.victims.length === 0)
-      return tasksIn(view.stockFor(demand.client), demand.need, tasks) === tasks
+    if (room.victims.length === 0) return tasksIn(unused, demand.need, tasks) === tasks
     const keys = new Set(room.victims.map(({ key }) => key))
     const remaining = view.selectable.filter(({ key }) => keys.has(key))
     const search = new VictimSearch(view, this.#projection, demand, basis, tasks)
     const victims = search.fewestOf(remaining)
     // The search leaves out the free resources that guarantees lack. Those may include what earlier
     // victims of this room have given back, so the fit is checked with all free resources.
-    const stock = view.stockWith(demand.client, view.stockFor(demand.client), victims)
+    const stock = view.stockWith(demand.client, unused, victims)
     if (tasksIn(stock, demand.need, tasks) < tasks || !search.mayTake(victims)) return false
     room.victims = victims
     return true

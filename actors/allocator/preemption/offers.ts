@@ -112,7 +112,7 @@ export function noteReturn(
     if (!hadVictims || waitingTasks(demand) === 0 || nowMs < demand.pausedUntilMs) continue
     // A gang is paused at once, because its rooms come back one by one, and are of no use apart.
     if (nowMs < keptUntilMs && !demand.together) {
-      const rooms = [{ demand, agent, tasks, victims: [] }]
+      const rooms = [{ demand, agent, tasks, victims: [], yielding: [] }]
       const plan = { demand, rooms, deadlineMs: nowMs, isInDoubt: false, hadVictims, keptUntilMs }
       addPlan(preemption, plan)
     } else pauseDemand(demand, nowMs)

@@ -94,7 +94,7 @@ export class Planner {
       const option = yield* this.#best(basis, tasks)
       if (option === undefined) return { plans, obstacle: noVictims[basis] }
       projection.promise(demand, option.tasks)
-      const room = this.#enter(option)
+      const room = this.#enter(option, basis)
       if (this.#deserves(basis, [room])) plans.push([room])
       left -= option.tasks
     }
@@ -116,7 +116,7 @@ export class Planner {
         projection.promise(demand, -wanted)
         return { plans: [], obstacle: noVictims[basis] }
       }
-      rooms.push(this.#enter(option))
+      rooms.push(this.#enter(option, basis))
       views.push(option.view)
       left -= option.tasks
     }
@@ -136,8 +136,9 @@ export class Planner {
     )
   }
 
-  #enter({ view, tasks, victims }: Option): PlannedRoom {
-    const room = { demand: this.#demand, agent: view.agent, tasks, victims }
+  #enter({ view, tasks, victims }: Option, basis: Basis): PlannedRoom {
+    const yielding = view.yieldingTo(this.#demand, basis)
+    const room = { demand: this.#demand, agent: view.agent, tasks, victims, yielding }
     enterRoom(this.#projection, view, room)
     // A gang that is a victim here also frees its other agents at no further cost. Those options
     // have become better, so all options must be computed again.

@@ -26,6 +26,7 @@
 
 import type { Bundle } from '../bundles/bundle.ts'
 import type { Agent, Client } from '../model.ts'
+import type { Nomination } from '../nominations/state.ts'
 import type { Demand } from '../requests/demand.ts'
 import type { PreemptionSettings } from '../settings.ts'
 
@@ -38,7 +39,7 @@ export interface Preemption extends PreemptionSettings {
   readonly roomOffers: Map<Agent, RoomOffer[]>
   /**
    * All pending offers, and room that nominations keep. The ledger counts these like tasks, but
-   * preemption must tell them apart, because they can be taken without a kill.
+   * preemption must tell them apart, because no task uses them.
    */
   readonly offers: Map<Client, PendingOffers>
   /**
@@ -89,6 +90,8 @@ export interface PlannedRoom {
   tasks: number
   /** The victims that have neither been killed nor ended by themselves yet. */
   victims: readonly Preemptible[]
+  /** The nominations that end, because the room may take what they keep on the agent. */
+  yielding: readonly Nomination[]
 }
 
 /**

@@ -52,7 +52,7 @@ export class VictimSearch {
     tasks: number,
   ) {
     const { client, need } = demand
-    const stock = view.stockFor(client)
+    const stock = view.stockFor(demand, basis)
     const own = stock.own.map((amount, i) =>
       Math.min(amount, projection.usableFree(client, basis, i)),
     )
