@@ -132,15 +132,30 @@ test('floods share by weight, and one that thinks gets at least half of that', (
   assert.equal([check(thinker, 4, 8, plan), check(thinker, 2, 10, plan)], [undefined, 'O7'])
 })
 
+function twoFloods(other: FrameworkPlan, cpus: number): OffersPlan {
+  const cluster = { ...plan.cluster, agents: [{ ...agent, cpus }] }
+  return { ...plan, cluster, frameworks: [flood, other] }
+}
+
 test('in the long run, a flood gets most of its weighted share', () => {
   const other = { ...flood, role: 'other' }
-  const weighted = { ...plan, weights: new Map([['other', 3]]) }
+  const weighted = { ...twoFloods(other, 12), weights: new Map([['other', 3]]) }
   const check = (ms: number, cpus: number, otherCpus: number) => {
     const running = [...tasks(cpus, flood), ...tasks(otherCpus, other)]
     return after(ms, [wants(1, flood), wants(1, other)], running, new MeanShares(weighted))
   }
   assert.equal([check(60_000, 3, 9), check(10_000, 1, 11)], [undefined, undefined])
   assert.equal([check(60_000, 1, 11), check(60_000, 5, 7)], ['O8', 'O8'])
+})
+
+test('a flood that thinks for 5 s about tasks of 6 s gets at least 6/11 of its share', () => {
+  const check = (thinkMs: number, cpus: number) => {
+    const other = { ...flood, role: 'other', thinkMs }
+    const running = [...tasks(22 - cpus, flood), ...tasks(cpus, other)]
+    const rule = new MeanShares(twoFloods(other, 22))
+    return after(60_000, [wants(1, flood), wants(1, other)], running, rule)
+  }
+  assert.equal([check(5000, 6), check(5000, 5), check(0, 6)], [undefined, 'O8', 'O8'])
 })
 
 test('few cpus stay idle beside a flood, unless a gang gathers them', () => {

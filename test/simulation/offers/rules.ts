@@ -49,6 +49,8 @@ export const nothingKept: Kept = { nominated: [], protected: [], spared: [], los
 export const onNoAgent = ''
 
 export const floodRunMsMax = 8000
+/** Its tasks run for at least half of that. */
+const floodRunMsMean = 0.75 * floodRunMsMax
 /** The longest wait of a framework that answers at once, while no slow one and no gang waits. */
 export const quickMs = 5000
 /** The longest wait otherwise: this, and so many times the thinking of all frameworks. */
@@ -196,7 +198,10 @@ export class Shares {
   }
 }
 
-/** O8: over a long time, a flood gets most of its weighted share, even if it thinks about each offer. */
+/**
+ * O8: over a long time, a flood gets most of its weighted share. The offers of one that thinks are
+ * protected only up to that share. So with 5 s of thinking and tasks of 6 s, 6/11 of it are enough.
+ */
 export class MeanShares {
   readonly #plan: OffersPlan
   readonly #cpuMs = new Map<string, number>()
@@ -209,7 +214,8 @@ export class MeanShares {
   }
 
   look(waiting: readonly Waiting[], running: readonly Task[], nowMs: number): void {
-    const roles = waiting.filter(isFlood).map(({ framework }) => framework.role)
+    const frameworks = waiting.filter(isFlood).map(({ framework }) => framework)
+    const roles = frameworks.map(({ role }) => role)
     const passedMs = nowMs - Math.max(this.#lastMs, this.#settledMs)
     this.#lastMs = nowMs
     if (roles.length < 2) {
@@ -221,12 +227,19 @@ export class MeanShares {
       this.#cpuMs.set(role, (this.#cpuMs.get(role) ?? 0) + cpusOf(role, running) * passedMs)
     const forMs = nowMs - this.#settledMs
     if (forMs < longRunMs) return
-    const floods = roles.map((role) => ({
-      cpus: this.#cpuMs.get(role)! / forMs,
-      weight: weightOf(this.#plan, role),
-    }))
+    const floods = frameworks.map(({ role, thinkMs }) => {
+      const share = shareOf(this.#plan, role, (each) => each.habit === 'flooding')
+      return {
+        cpus: this.#cpuMs.get(role)! / forMs,
+        weight: weightOf(this.#plan, role),
+        enough: (share * floodRunMsMean) / (floodRunMsMean + thinkMs),
+      }
+    })
     const most = Math.max(...floods.map(({ cpus, weight }) => (cpus - 0.5) / weight))
-    if (floods.every(({ cpus, weight }) => (cpus + 0.5) / weight >= owedPart * most)) return
+    const areServed = floods.every(
+      ({ cpus, weight, enough }) => cpus >= enough || (cpus + 0.5) / weight >= owedPart * most,
+    )
+    if (areServed) return
     const uses = floods.map(({ cpus, weight }) => `${cpus.toFixed(1)} cpus at weight ${weight}`)
     throw new Violation('O8', `for ${forMs} ms, two roles use ${uses.join(' and ')} on average`)
   }
