@@ -93,8 +93,6 @@ export interface Agent {
    * (runs/precedence.ts). A whole number, because V8 would store a fraction apart from the agent.
    */
   freshUntilMs: number
-  /** When a task last ended here. The next protected offer resets it to -Infinity. */
-  taskEndedMs: number
   /** No offer of the agent has been made since resources were freed. */
   hasUnoffered: boolean
   /**

@@ -468,16 +468,6 @@ async function protectedHalf() {
   return { ...c, exclusiveCpus }
 }
 
-test('a protected offer replaces a lent one without CPUs, and has memory of its own', async () => {
-  const { m, holder } = await protectedHalf()
-  const mem = holder.offers.map(({ resources }) => resources.find(({ name }) => name === 'mem'))
-  assert.equal(
-    mem.map(({ scalar }) => scalar.value),
-    [512, 512],
-  )
-  await m.stop()
-})
-
 test('an explanation names the protected CPUs of the framework', async () => {
   const { m } = await protectedHalf()
   const explain_offers = { framework_id: { value: 'holder' } }

@@ -63,7 +63,6 @@ export function addAgent(cluster: Cluster, added: NewAgent): Agent {
     capabilities,
     attributes,
     passedByUntilMs: 0,
-    taskEndedMs: Number.NEGATIVE_INFINITY,
     declinedBy: undefined,
     maintenance: undefined,
   }

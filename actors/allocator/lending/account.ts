@@ -30,14 +30,7 @@
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent, Client, ProtectedOffers, ProtectionAccount } from '../model.ts'
-import {
-  COUNTED_PART,
-  EXCLUSIVE_MS,
-  RECALL_MS,
-  TERM_MS,
-  TERM_MS_MAX,
-  WASTE_MAX,
-} from '../tuning.ts'
+import { COUNTED_PART, RECALL_MS, TERM_MS, TERM_MS_MAX, WASTE_MAX } from '../tuning.ts'
 import { addMillis } from './state.ts'
 
 export function newAccount(rivalLaunches: number, nowMs: number): ProtectionAccount {
@@ -79,15 +72,6 @@ export function isLaunching({ launchedMs, termMs }: ProtectionAccount, nowMs: nu
 }
 
 /**
- * The debt at which protection pauses: one term, but at most 24 s for a client that launches. The
- * term is twice the age of the last accepted offer, so a client could otherwise raise its credit to
- * 192 s by accepting an offer that is 96 s old.
- */
-export function creditOf(account: ProtectionAccount, nowMs: number): number {
-  return isLaunching(account, nowMs) ? Math.min(account.termMs, 2 * TERM_MS) : account.termMs
-}
-
-/**
  * Whether the client has accepted an offer long after its RESCIND within the last 192 s. Such a
  * client loses launches on lent offers, because it does not notice when others take the resources.
  */
@@ -101,13 +85,12 @@ export function ignoresRescinds({ ignoredRescindMs }: ProtectionAccount, nowMs: 
  * answer time after the latest of them, or after 24 s at most. For a client that answered in 3 s,
  * that is after 7 s.
  */
-export function isStale(client: Client, { latestMs }: ProtectedOffers, nowMs: number): boolean {
-  // A client that has launched and then suppressed offers is not thinking about the leftovers, so
-  // those are stale after 1 s. That includes an offer up to 500 ms after the launch, which may have
-  // crossed the SUPPRESS.
-  const isDone = client.suppressed && accountOf(client).launchedMs + EXCLUSIVE_MS >= latestMs
-  const thinkingMs = isDone ? 0 : 2 * client.answerMs
-  return nowMs - latestMs >= Math.min(2 * TERM_MS, RECALL_MS + thinkingMs)
+export function isStale(
+  { answerMs }: Client,
+  { latestMs }: ProtectedOffers,
+  nowMs: number,
+): boolean {
+  return nowMs - latestMs >= Math.min(2 * TERM_MS, RECALL_MS + 2 * answerMs)
 }
 
 /**

@@ -154,6 +154,6 @@ export function usableCpus(cluster: Cluster): number {
   return Math.max(0, totalCpus(cluster) - cluster.quotas.required(cluster.names.number('cpus')))
 }
 
-export function totalCpus({ tree, names }: Cluster): number {
+function totalCpus({ tree, names }: Cluster): number {
   return tree.amounts(ROOT, names.number('cpus')).total
 }

@@ -74,21 +74,13 @@ export function setLent(cluster: Cluster, client: Client, agent: Agent, after: B
  * A framework never sees the same resources twice, even in two roles. And the client could accept
  * all its offers within the quotas: with 10 CPUs left of a limit and lent offers of 7, it gets at
  * most 3.
- *
- * @param replacesLent the lent offers of this agent will be rescinded, so they hide nothing
  */
-export function besideLent(
-  cluster: Cluster,
-  client: Client,
-  agent: Agent,
-  free: Bundle,
-  replacesLent = false,
-): Bundle {
+export function besideLent(cluster: Cluster, client: Client, agent: Agent, free: Bundle): Bundle {
   const { names, quotas, random } = cluster
   let left = free
   for (const { lent } of client.framework.clients.values()) {
     const own = lent.get(agent)
-    if (own === undefined || replacesLent) continue
+    if (own === undefined) continue
     if (covers(own, left)) return EMPTY
     left = bundleOf(subtract(left.resources, own.resources), names)
   }
@@ -119,10 +111,6 @@ export function beyondQuota(cluster: Cluster, client: Client): Agent[] {
  * Thousandths that the quotas leave the client beside its lent offers. Negative if those exceed
  * them.
  */
-export function quotaBesideLent(
-  { quotas }: Cluster,
-  { quota, lentPlain }: Client,
-  name: number,
-): number {
+function quotaBesideLent({ quotas }: Cluster, { quota, lentPlain }: Client, name: number): number {
   return quotas.remaining(quota, name) - (lentPlain[name] ?? 0)
 }

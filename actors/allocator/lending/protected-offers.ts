@@ -19,19 +19,15 @@
  * - recall: protected offers are lent before their time is up, because another client needs the
  *   resources.
  * - plain resources: scalars that are neither reserved nor revocable. Quotas limit only these.
- * - general run: a run that serves all clients, such as the periodic one. Other runs serve mainly
- *   the clients that wait.
  * - term: the time for which a protected offer stays exclusive, from 12 s to 192 s.
  */
 import { type Bundle, EMPTY } from '../bundles/bundle.ts'
 import { chop } from '../bundles/chop.ts'
 import type { Cluster } from '../cluster.ts'
-import { availableOf } from '../ledger/ledger.ts'
-import { type Agent, type Client, isSlow, type RunInfo } from '../model.ts'
+import { type Agent, type Client, isSlow } from '../model.ts'
 import { EXCLUSIVE_MS } from '../tuning.ts'
 import { accountOf, addProtected, isLaunching } from './account.ts'
-import { totalCpus } from './allowance.ts'
-import { besideLent, quotaBesideLent } from './lent.ts'
+import { besideLent } from './lent.ts'
 import { withoutLowestPorts } from './ports.ts'
 
 /** Whether the slow client may get another protected offer. */
@@ -46,19 +42,16 @@ export function protectedPart(
   client: Client,
   agent: Agent,
   rolePart: Bundle,
-  run: RunInfo,
 ): Bundle {
   const { names, random } = cluster
   const { requests } = client
   if (isRecalledByOther(cluster, client, agent)) return EMPTY
-  const replaces = replacesLent(cluster, client, agent, run)
-  const free = besideLent(cluster, client, agent, rolePart, replaces)
+  const free = besideLent(cluster, client, agent, rolePart)
   const cpus = names.number('cpus')
   const reservedCpus = (free.millis[cpus] ?? 0) - (free.plain[cpus] ?? 0)
-  const plainCpus = Math.min(free.plain[cpus] ?? 0, offerCpusMax(cluster, client))
+  const plainCpus = Math.min(free.plain[cpus] ?? 0, offerCpusMax(client))
   const offeredCpus = reservedCpus + plainCpus
-  // The allowance is not spent on an offer without CPUs, nor on 1 CPU beside a lent offer of 4.
-  if (offeredCpus <= (client.lent.get(agent)?.millis[cpus] ?? 0)) return EMPTY
+  if (offeredCpus === 0) return EMPTY
   const isWhole = accountOf(client).needsWholeOffers && requests === undefined
   const fraction = isWhole ? 1 : offeredCpus / agent.total.millis[cpus]!
   const kept = free.plain.map((amount, i) => {
@@ -71,23 +64,6 @@ export function protectedPart(
   if (fraction === 1 && requests === undefined) return part
   // Prompt frameworks use the lowest ports, so the offer has at most the upper half.
   return withoutLowestPorts(cluster, client, part, part.resources, Math.max(1 - fraction, 0.5))
-}
-
-/**
- * The agents of which a protected offer would have no more CPUs than the client's lent offers, such
- * as an agent with 8 free CPUs of which 6 are lent to the client. `protectedPart` makes no offer
- * there. So the other 2 CPUs must be lent to the client before other clients are offered them.
- */
-export function mostlyLent(cluster: Cluster, client: Client): Iterator<Agent> {
-  const cpus = cluster.names.number('cpus')
-  const most = Math.min(offerCpusMax(cluster, client), quotaBesideLent(cluster, client, cpus))
-  const isMostlyLent = (agent: Agent) => {
-    const lent = client.lent.get(agent)?.millis[cpus] ?? 0
-    return (
-      lent > 0 && lent >= Math.min(most, (availableOf(cluster, agent).millis[cpus] ?? 0) - lent)
-    )
-  }
-  return cluster.candidates.unlent(client).filter(isMostlyLent).values()
 }
 
 /**
@@ -108,36 +84,13 @@ function isRecalledByOther(cluster: Cluster, client: Client, agent: Agent): bool
 }
 
 /**
- * Whether a protected offer replaces the framework's lent offers of the agent. Say that the
- * framework has a lent offer of a full agent's spare 20 GB and ports, and a task frees 2 CPUs. An
- * offer of only those CPUs would lack memory and ports. So lent offers without CPUs are replaced,
- * in the run that follows within 500 ms of the task's end. General runs replace nothing, so an idle
- * cluster rescinds nothing.
- */
-export function replacesLent(
-  { names }: Cluster,
-  { framework }: Client,
-  agent: Agent,
-  { isGeneral, queuedMs }: RunInfo,
-): boolean {
-  if (isGeneral || queuedMs - agent.taskEndedMs >= EXCLUSIVE_MS) return false
-  const own = [...framework.clients.values()].flatMap(({ lent }) => lent.get(agent) ?? [])
-  return own.length > 0 && own.every(({ millis }) => !millis[names.number('cpus')])
-}
-
-/**
  * The most CPUs that the next protected offer may have. That is the whole allowance, not the rest
  * of it, because a part of an agent is often of no use. With an allowance of 8 and offers of 7, the
  * next offer may have 8 CPUs. Only a grant is exact, and would allow 1.
- *
- * One task may even need more than the allowance. So the first offer of a client that has requests
- * or needs whole offers may have up to half of the cluster's CPUs.
  */
-function offerCpusMax(cluster: Cluster, client: Client): number {
-  const { cpus, allowance, needsWholeOffers } = accountOf(client)
-  if (client.standing === 'granted') return allowance - cpus
-  const mayNeedMore = cpus === 0 && (needsWholeOffers || client.requests !== undefined)
-  return mayNeedMore ? Math.max(allowance, Math.floor(totalCpus(cluster) / 2)) : allowance
+function offerCpusMax(client: Client): number {
+  const { cpus, allowance } = accountOf(client)
+  return client.standing === 'granted' ? allowance - cpus : allowance
 }
 
 /**

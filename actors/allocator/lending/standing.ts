@@ -31,16 +31,7 @@ import { type Cluster, open } from '../cluster.ts'
 import { type Agent, type Client, type ClientStanding, isSlow } from '../model.ts'
 import { needOf } from '../requests/need.ts'
 import { EXCLUSIVE_MS, TERM_MS, WORKING_MS } from '../tuning.ts'
-import {
-  accountOf,
-  accrueDebt,
-  creditOf,
-  isLaunching,
-  newAccount,
-  removeProtected,
-  repay,
-  termFor,
-} from './account.ts'
+import { accountOf, accrueDebt, newAccount, removeProtected, repay, termFor } from './account.ts'
 import { setLent } from './lent.ts'
 import { portsToSkip } from './ports.ts'
 
@@ -70,10 +61,9 @@ export function exclusiveMsOf(client: Client): number | undefined {
 export function updateStanding(cluster: Cluster, client: Client, nowMs: number): boolean {
   const account = accountOf(client)
   const before = client.standing
-  // An unprotected client gets a few protected offers after each REVIVE. They are free unless it
-  // launches, because a gang that keeps reviving could otherwise never repay its debt.
-  const owes = before === 'protected' || (before === 'unprotected' && isLaunching(account, nowMs))
-  accrueDebt(account, owes ? account.cpus : 0, nowMs)
+  // An unprotected client gets a few protected offers after each REVIVE. They are free, because a
+  // gang that keeps reviving could otherwise never repay its debt.
+  accrueDebt(account, before === 'protected' ? account.cpus : 0, nowMs)
   client.standing = nextStanding(cluster, client, nowMs)
   if (client.standing !== 'unprotected' || before === 'unprotected') return false
   if (before === 'protected') account.termMs = termFor(account.termMs)
@@ -84,16 +74,14 @@ export function updateStanding(cluster: Cluster, client: Client, nowMs: number):
 
 function nextStanding(cluster: Cluster, client: Client, nowMs: number): ClientStanding {
   const { standing, gangMs } = client
-  const account = accountOf(client)
-  const { debtMs, termMs, unusedSinceMs } = account
-  const creditMs = creditOf(account, nowMs)
+  const { debtMs, termMs, unusedSinceMs } = accountOf(client)
   if (standing === 'granted') return standing
   // The SDK repeats the request of a gang every 10 s, so 24 s allow for one lost request.
   const hasGang = nowMs - gangMs < 2 * TERM_MS
   if (standing === 'gang') return hasGang ? standing : 'unprotected'
   if (hasGang && isContended(cluster, client)) return 'gang'
   if (standing === 'protected')
-    return debtMs < creditMs && nowMs - unusedSinceMs < termMs ? standing : 'unprotected'
+    return debtMs < termMs && nowMs - unusedSinceMs < termMs ? standing : 'unprotected'
   return debtMs === 0 && isContended(cluster, client) ? 'protected' : 'unprotected'
 }
 

@@ -153,7 +153,6 @@ export function noteLaunch(
  * and the freed resources may be the only ones of that size.
  */
 export function noteTaskEnd(cluster: Cluster, client: Client, agent: Agent, nowMs: number): void {
-  agent.taskEndedMs = nowMs
   noteFreed(agent, nowMs)
   client.waitingSinceMs = Math.min(client.waitingSinceMs, nowMs)
   allowDeclines(cluster, client, 1)

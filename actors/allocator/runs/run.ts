@@ -42,12 +42,7 @@ import { type Bundle, bundleOf, EMPTY, Trait } from '../bundles/bundle.ts'
 import { type Cluster, setAvailable } from '../cluster.ts'
 import { availableOf, enter } from '../ledger/ledger.ts'
 import { makeLentOffer } from '../lending/lent-offers.ts'
-import {
-  isBelowAllowance,
-  mostlyLent,
-  noteProtectedOffer,
-  replacesLent,
-} from '../lending/protected-offers.ts'
+import { isBelowAllowance, noteProtectedOffer } from '../lending/protected-offers.ts'
 import { exclusiveMsOf } from '../lending/standing.ts'
 import { type Agent, type Client, isSlow, type RunInfo, takesOffers, wantsMore } from '../model.ts'
 import { changeOffers } from '../preemption/offers.ts'
@@ -72,8 +67,6 @@ export class Run implements RunInfo {
   readonly queuedMs: number
   readonly number: number
   readonly isGeneral: boolean
-  /** Where protected offers replace lent offers. The master must rescind the lent offers first. */
-  readonly replaced: Array<{ readonly agent: Agent; readonly client: Client }> = []
   readonly #cluster: Cluster
   readonly #walk: Walk
   /** The value of `Cluster.openings` at the start. */
@@ -143,15 +136,8 @@ export class Run implements RunInfo {
         serve: (agent: Agent) => this.#offerLent(agent, client),
         isComplete: () => !wantsMore(client),
       }
-      if (!isBelowAllowance(client)) {
-        stages.unshift(stage)
-        continue
-      }
-      stages.push(stage)
-      // The client gets no protected offer of an agent that it mostly has in lent offers already.
-      // The rest of such an agent is lent to it first, before other clients are offered that rest.
-      if (this.isGeneral && coverage.isAll && client.lent.size > 0)
-        stages.unshift({ ...stage, agents: mostlyLent(cluster, client) })
+      if (isBelowAllowance(client)) stages.push(stage)
+      else stages.unshift(stage)
     }
     return stages
   }
@@ -236,10 +222,8 @@ export class Run implements RunInfo {
       const client = takers[i]!
       noteOffer(this.#cluster, client, agent, this)
       this.#allot(agent, client, taken[i]!, exclusiveMsOf(client))
-      if (isSlow(client)) this.#protect(agent, client, taken[i]!)
+      if (isSlow(client)) noteProtectedOffer(this.#cluster, client, agent, taken[i]!, this.queuedMs)
     }
-    // After the end of a task, only the first protected offer replaces lent offers of the agent.
-    if (takers.some(isSlow)) agent.taskEndedMs = Number.NEGATIVE_INFINITY
     // Nothing is left, so the free resources need no computation. Shared volumes would stay free.
     if (left === EMPTY && !hasPlans && (agent.total.traits & Trait.SHARED) === 0) {
       setAvailable(this.#cluster, agent, EMPTY)
@@ -248,11 +232,6 @@ export class Run implements RunInfo {
     }
     // Setting the length to 0 would free the lists' memory, which the next agent needs again.
     while (takers.pop() !== undefined) taken.pop()
-  }
-
-  #protect(agent: Agent, client: Client, offer: Bundle): void {
-    if (replacesLent(this.#cluster, client, agent, this)) this.replaced.push({ agent, client })
-    noteProtectedOffer(this.#cluster, client, agent, offer, this.queuedMs)
   }
 
   #allot(agent: Agent, client: Client, bundle: Bundle, exclusiveMs: number | undefined): void {

@@ -199,8 +199,6 @@ function runSlice(state: AllocatorState, beganMs: number, cx: Context): void {
   const { run } = current
   run.resume()
   const over = runUntil(current, beganMs + SLICE_MS, cx)
-  for (const { agent, client } of run.replaced.splice(0))
-    rescindReplaced(agent, client, state.master, cx)
   current.ms += cx.monotonic() - beganMs
   const { agents, frameworks } = state.cluster
   const enough = OFFERS_PER_EVENT * (frameworks.size - 1)

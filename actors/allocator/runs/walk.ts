@@ -316,7 +316,7 @@ export class Walk implements Visitor {
     const cluster = this.#cluster
     const agent = this.#agent!
     if (!isSlow(client)) return besideLent(cluster, client, agent, this.#rolePart)
-    return protectedPart(cluster, client, agent, this.#rolePart, this.#run)
+    return protectedPart(cluster, client, agent, this.#rolePart)
   }
 
   #choppedRolePart(): Bundle {

@@ -131,18 +131,6 @@ test('protection pauses when the debt is a term, although the framework launches
   assert.is(slow.standing, 'unprotected')
 })
 
-test('a framework that launches may owe 24 s, however long its term is', () => {
-  const { b, slow, pass } = roomy()
-  pass(1)
-  Object.assign(slow.account, { termMs: 100_000, launchedMs: b.nowMs })
-  const standingWith = (debtMs) => {
-    slow.account.debtMs = debtMs
-    pass(1)
-    return slow.standing
-  }
-  assert.equal([standingWith(20_000), standingWith(24_000)], ['protected', 'unprotected'])
-})
-
 test('during the pause, a few offers are protected after REVIVE', () => {
   const { b, free, pass } = full()
   for (const agent of [0, 1]) free(agent)
@@ -163,22 +151,16 @@ test('a launch repays twice the time of its CPUs, up to a term', () => {
   assert.equal([debtAfter(2000), debtAfter(6000), debtAfter(60_000)], [9000, 7000, 7000])
 })
 
-test('the few offers of a pause add to the debt only after a launch', () => {
-  const repaidInFourSeconds = (hasLaunched) => {
-    const { b, slow, free, pass } = full()
-    for (const agent of [0, 1]) free(agent)
-    pass(13)
-    b.cluster.launches++
-    free(2)
-    reviveOffers(b.cluster, 'slow', [], b.nowMs)
-    if (hasLaunched) slow.account.launchedMs = b.nowMs
-    slow.account.ignoredRescindMs = b.nowMs
-    pass(1)
-    const { debtMs } = slow.account
-    pass(4)
-    return Math.round(debtMs - slow.account.debtMs)
-  }
-  assert.equal([repaidInFourSeconds(false), repaidInFourSeconds(true)], [800, 300])
+test('the few offers of a pause add nothing to the debt', () => {
+  const { b, slow, free, pass } = full()
+  for (const agent of [0, 1]) free(agent)
+  pass(13)
+  b.cluster.launches++
+  free(2)
+  reviveOffers(b.cluster, 'slow', [], b.nowMs)
+  const { debtMs } = slow.account
+  assert.equal(pass(4), [2, 2, 2, 2])
+  assert.is(Math.round(debtMs - slow.account.debtMs), 800)
 })
 
 test('a framework that has just ignored a RESCIND gets only a few protected offers', () => {
@@ -269,51 +251,6 @@ test('the rest of the agent follows as a lent offer if a protected one stays unu
   assert.is(lentOffer(0).find(({ name }) => name === 'mem').scalar.value, 8000 - 1024)
 })
 
-test('a protected offer joins a lent one only if it is larger', () => {
-  const { free, pass, lentOffer } = full()
-  free(0, 'cpus:2;mem:64')
-  lentOffer(0)
-  free(0, 'cpus:1')
-  assert.equal(pass(1), [0])
-  free(0, 'cpus:2')
-  assert.equal(pass(1), [3])
-})
-
-test('a protected offer replaces a lent one without CPUs only when a task has just ended', () => {
-  const memoryAfter = (delayMs) => {
-    const { b, free, pass, lentOffer } = full()
-    pass(1)
-    free(0, 'mem:8000')
-    lentOffer(0)
-    free(0, 'cpus:1;mem:64')
-    b.nowMs += delayMs
-    const run = new Run(b.cluster, b.nowMs, false)
-    run.allocate(b.cluster.agents.get('a0'))
-    return told(run.take())
-  }
-  assert.equal(
-    [memoryAfter(0), memoryAfter(1000)],
-    [['slow a0 cpus:1 mem:1024'], ['slow a0 cpus:1 mem:64']],
-  )
-})
-
-test('the end of a task replaces lent offers only once', () => {
-  const { b, slow, free, pass, lentOffer } = full()
-  const offer = () => {
-    const run = new Run(b.cluster, b.nowMs, false)
-    run.allocate(b.cluster.agents.get('a0'))
-    return run
-  }
-  pass(1)
-  free(0, 'mem:8000')
-  lentOffer(0)
-  free(0, 'cpus:1;mem:64')
-  const first = offer()
-  recoverAllocations(b.cluster, { shares: first.take() }, b.nowMs)
-  assert.equal([first.replaced.length, offer().replaced.length], [1, 0])
-  assert.is(slow.account.cpus, 1000)
-})
-
 test('a decline of freed resources does not count while the rest of the agent is on offer', () => {
   const { b, free } = full(1)
   b.framework('first', ['first'])
@@ -347,14 +284,6 @@ test('a resting framework is offered the room of its own task first', () => {
   const run = new Run(b.cluster, b.nowMs, false)
   run.allocate(b.cluster.agents.get('a1'))
   assert.equal(told(run.take()), ['large a1 cpus:2 mem:64'])
-})
-
-test('one requested task may be larger than the fair share', () => {
-  const { b, free, pass } = full()
-  b.cluster.roles.setWeight('rival', 7)
-  free(0, 'cpus:7;mem:64')
-  requestResources(b.cluster, 'slow', [{ resources: documents('cpus:7'), count: 1 }])
-  assert.equal(pass(1), [7])
 })
 
 test('one launch may be larger than the fair share', () => {
@@ -391,14 +320,6 @@ test('a framework without requests or tasks recalls the offers of one agent', ()
 
 test('an offer is not recalled while its holder may still be thinking', () => {
   assert.equal(recalling(1500).pass(4), [32, 32, 32, 24])
-})
-
-test('what is left over is recalled once its holder has launched, and wants no more', () => {
-  const { b, slow, pass } = recalling(1500)
-  suppressOffers(b.cluster, 'slow', [])
-  assert.equal(pass(1), [32])
-  slow.account.launchedMs = b.nowMs
-  assert.equal(pass(1), [24])
 })
 
 test.run()
