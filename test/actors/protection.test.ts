@@ -177,6 +177,19 @@ test('a framework that declines two offers of one agent gets them as one', async
   await m.stop()
 })
 
+test(
+  'a framework that reads no events while it thinks keeps up with its offers',
+  slow,
+  async () => {
+    const { m, join, pass } = await contest()
+    await join('greedy')
+    const { framework } = await join('blocks', { thinkMs: 1000, blocks: true })
+    await pass(90)
+    atLeast(120, framework.events.length, 'the limit of its unread events')
+    await m.stop()
+  },
+)
+
 test('a framework that thinks for longer than a term gets a longer one', slow, async () => {
   const { m, join, pass } = await busy()
   const thinker = await join('thinks', { thinkMs: 15_000 })

@@ -34,6 +34,8 @@ export interface Habits {
   /** Each task runs for a random time between these two. */
   readonly runMs: readonly [number, number]
   readonly ignoresRescinds: boolean
+  /** It reads no further event while it thinks about an offer. */
+  readonly blocks: boolean
   readonly refuseSeconds: number
   readonly role?: string
 }
@@ -49,6 +51,7 @@ const usual: Habits = {
   everyMs: 0,
   runMs: [3000, 8000],
   ignoresRescinds: false,
+  blocks: false,
   refuseSeconds: 5,
 }
 
@@ -89,8 +92,10 @@ export class Competitor {
   }
 
   step(nowMs: number): void {
-    const { kind, thinkMs, holdMs, gang, everyMs, cpus } = this.#habits
-    for (const event of this.framework.events.splice(0)) this.#handle(event, nowMs)
+    const { kind, thinkMs, holdMs, gang, everyMs, cpus, blocks } = this.#habits
+    const { events } = this.framework
+    while (events.length > 0 && !(blocks && this.#held.size > 0))
+      this.#handle(events.shift()!, nowMs)
     for (; everyMs > 0 && this.#nextJobMs <= nowMs; this.#nextJobMs += everyMs)
       this.#queue.push(...Array(gang).fill(nowMs))
     this.cpuMs.used += this.running.size * cpus * STEP_MS
@@ -123,7 +128,8 @@ export class Competitor {
     if (state === 'TASK_FINISHED') return
     if (reason !== 'REASON_INVALID_OFFERS') throw new Error(`${state}: ${message}`)
     this.lost++
-    this.#queue.unshift(this.running.get(task_id.value)!.dueMs)
+    // A framework that blocks may learn of the loss after the task would have ended.
+    this.#queue.unshift(this.running.get(task_id.value)?.dueMs ?? nowMs)
     this.running.delete(task_id.value)
   }
 
