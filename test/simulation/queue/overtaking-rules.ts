@@ -69,8 +69,10 @@ export function overtaking(history: History, moments: readonly Moment[]): Findin
 /**
  * The places of which it has reserved one. It reserves if `meseta queue` says so. It also must if it is
  * the first there and does not fit: a gang at once, and other work when something smaller has passed it.
+ * A task that was ahead of it in the queue has not passed it.
  */
-function reservedBy({ plan, tasks }: History, work: Work, moment: Moment): Placement[] {
+function reservedBy(history: History, work: Work, moment: Moment): Placement[] {
+  const { plan, tasks } = history
   const { running, waiting, atS } = moment
   const holder = waiting.find((each) => each.work === work)
   if (holder?.entry === undefined || isArray(work) || fits(plan, work, running)) return []
@@ -84,10 +86,18 @@ function reservedBy({ plan, tasks }: History, work: Work, moment: Moment): Place
     task.work.kind === 'job' &&
     resources.every((name) => task.work.size[name] <= work.size[name]) &&
     !mayPass(plan, task.work, work, []) &&
+    !wasAhead(history, task, work) &&
     places.some((place) => isOn(place, task.host))
   return holder.entry.position === 1 && (work.kind === 'gang' || tasks.some(hasPassed))
     ? places
     : []
+}
+
+/** Whether the queue showed the task's work before this work when the task started. */
+function wasAhead({ looks }: History, task: Task, work: Work): boolean {
+  const { entries = [] } = looks.findLast(({ atS }) => atS < task.startS) ?? {}
+  const positionOf = (of: Work) => entries.find((each) => each.work === of)?.position
+  return (positionOf(task.work) ?? Number.POSITIVE_INFINITY) < (positionOf(work) ?? 0)
 }
 
 /** Whether the host has something free of each resource that the work uses. */

@@ -15,6 +15,8 @@ import {
 
 /** A job must pass only if its time limit ends this much sooner, because its start and its kill take time. */
 const backfillMarginS = 20
+/** A nomination for which nothing comes free lasts at least this long. */
+const lapseSMin = 30
 
 /** The largest fraction that these uses have of any resource. */
 export function shareOf(plan: QueuePlan, uses: readonly Use[]): number {
@@ -56,7 +58,29 @@ function mustPass(plan: QueuePlan, work: Work, holder: Work, uses: readonly Use[
   return mayPass(plan, work, holder, uses) && !isWithinGuarantee(plan, holder, uses)
 }
 
-/** Nothing backfills where the masters keep the room: for another framework, or beside its tasks. */
+/**
+ * Whether the masters may keep this room for the holder: it is another framework, or another
+ * framework's tasks run there. A nomination outlasts those tasks until it lapses. It was made before
+ * the last of them ended, and lapses when nothing has come free for twice the wait until then.
+ */
+function mayBeNominated(holder: Waiter, placement: Placement, moment: Moment): boolean {
+  const { atS, running, ended } = moment
+  const isThere = (task: Task) => isOn(placement, task.host)
+  const isForeign = (task: Task) => task.work.kind === 'framework' && isThere(task)
+  if (holder.work.kind === 'framework' || running.some(isForeign)) return true
+  // The moments are a second apart.
+  const overtakers = ended.filter((task) => isForeign(task) && task.startS >= holder.beganS - 1)
+  if (overtakers.length === 0) return false
+  const madeS = Math.max(...overtakers.map(({ endS }) => endS))
+  const lapseS = Math.max(lapseSMin, 2 * (madeS - holder.beganS))
+  const ends = ended.filter(isThere).map(({ endS }) => endS)
+  let freedS = madeS
+  for (const endS of ends.sort((a, b) => a - b))
+    if (endS <= freedS + lapseS) freedS = Math.max(freedS, endS)
+  return atS <= freedS + lapseS
+}
+
+/** Whether its time limit ends well before the reserving work can start. */
 function mustBackfill(
   plan: QueuePlan,
   work: Work,
@@ -64,8 +88,6 @@ function mustBackfill(
   { atS, running }: Moment,
   earliestS: number,
 ): boolean {
-  const isForeign = (task: Task) => task.work.kind === 'framework' && isOn(placement, task.host)
-  if (placement[0]!.work.kind === 'framework' || running.some(isForeign)) return false
   const endS = atS + (work.limitS ?? Number.POSITIVE_INFINITY) + backfillMarginS
   return endS < earliestS && Number.isFinite(readyOf(plan, placement, running))
 }
@@ -93,7 +115,12 @@ export function reservationsAgainst(
         work.kind === 'service' || work.limitS !== undefined || startS < holder.beganS - 1,
     )
     const earliestS = Math.min(...all.map((each) => readyOf(plan, each, staying)))
-    const kept = all.filter((each) => !mustBackfill(plan, waiter.work, each, moment, earliestS))
+    // Nothing backfills where the masters keep the room.
+    const kept = all.filter(
+      (each) =>
+        mayBeNominated(holder, each, moment) ||
+        !mustBackfill(plan, waiter.work, each, moment, earliestS),
+    )
     return kept.length > 0 ? [kept] : []
   })
 }
