@@ -10,16 +10,22 @@
  *
  *     node build/benchmarks/launch.js [--quick] [--json] [--profile DIR] [--part NAME] [--codecs]
  *
+ * BASELINE names the `dist/src/cli/main.js` of another release. A fifth part then runs commands without and with
+ * limits on both, in alternation; the limit is that release.
+ *
  * The scheduler is a bare client in this process (src/bench/light-scheduler.ts). An ext4 disk is slow to create
  * files for minutes after many were deleted nearby: let some time pass between two runs, or give each a
  * TMPDIR of its own.
  */
 import { spawn } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
 import { taskUser } from '../protocol/task-user.ts'
+import { mapValues } from '../src/base/map-values.ts'
 import type { TasksResult } from '../src/bench/frameworks.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
+import { childrenCpuMs } from '../src/bench/processes.ts'
 import { TaskStream, type TaskStreamOptions } from '../src/bench/task-stream.ts'
 import { dockerArchive, hasImages } from '../test/support/image.ts'
 import { bareBundle } from './support/bare-bundle.ts'
@@ -40,13 +46,14 @@ const { values: flags } = parseArgs({
     json: { type: 'boolean', default: false },
     /** Where the master of the simulated tasks writes a CPU profile at its end. */
     profile: { type: 'string' },
-    /** Only one part: commands, containers, simulated. */
+    /** Only one part: commands, containers, simulated, baseline. */
     part: { type: 'string' },
     /** Measures the simulated tasks with and without the schema reader and the series. */
     codecs: { type: 'boolean', default: false },
   },
 })
 const { quick, json } = flags
+const { BASELINE } = process.env
 const windows = quick ? { count: 2, ms: 300 } : { count: 5, ms: 2000 }
 const realInFlight = quick ? 16 : 128
 /** Keeps two cores busy, unless tasks are so short that they mostly wait for offers and answers. */
@@ -56,6 +63,11 @@ const warmTasks = quick ? 1 : 5000
 const latencySamples = quick ? 10 : 100
 const simulatedAgents = quick ? 500 : 5000
 const simulatedInFlight = 2000
+const alternation = quick
+  ? { warmMs: 100, rounds: 1, batchMs: 100 }
+  : { warmMs: 5000, rounds: 5, batchMs: 1500 }
+const each = { cpus: 0.1, mem: 32 }
+const limits = { mem: { value: 64 }, cpus: { value: 1 } }
 
 interface Line {
   readonly what: string
@@ -67,7 +79,7 @@ interface Line {
   readonly limit?: number
   readonly ratio?: number
   readonly target: string
-  /** CPU time of master and broker for each task, ms, where they do the work. */
+  /** CPU time for each task, ms: of master and broker for simulated tasks, else of the whole cluster. */
   readonly cpuMsPerTask?: number
   /** The same for each process, including those that create the load. */
   readonly cpuMsByProcess?: Readonly<Record<string, number>>
@@ -125,24 +137,26 @@ async function streamed<T>(
   return seen
 }
 
-async function startMaster(bench: BenchCluster, intervalMs: number): Promise<BenchNode> {
-  const options = ['--work-dir', bench.directory()]
-  options.push('--allocation-interval-ms', String(intervalMs))
-  return bench.start('master', options)
+interface Nodes {
+  readonly master: BenchNode
+  readonly agent: BenchNode
+}
+
+async function startNodes(bench: BenchCluster): Promise<Nodes> {
+  const directory = () => ['--work-dir', bench.directory()]
+  const master = await bench.start('master', [...directory(), '--allocation-interval-ms', '10'])
+  const agent = Promise.withResolvers<BenchNode>()
+  const options = [...directory(), '--registration-backoff-ms', '0']
+  options.push('--resources', 'cpus:100;mem:100000;disk:100000')
+  await agentsAdded(bench, 1, () => bench.start('agent', options).then(agent.resolve))
+  return { master, agent: await agent.promise }
 }
 
 async function realCommands(): Promise<Line[]> {
   const raw = median(await rawSpawns())
   const bench = await startBenchCluster()
   try {
-    await startMaster(bench, 10)
-    await agentsAdded(bench, 1, () =>
-      bench.start('agent', [
-        ...['--work-dir', bench.directory(), '--registration-backoff-ms', '0'],
-        ...['--resources', 'cpus:100;mem:100000;disk:100000'],
-      ]),
-    )
-    const each = { cpus: 0.1, mem: 32 }
+    await startNodes(bench)
     const shared = { perOffer: realInFlight, each, command: 'true', refuseSeconds: 0 }
     const many = { ...shared, name: 'many', inFlight: realInFlight }
     const rates = await streamed(bench, many, (stream) => steadyRates(stream))
@@ -181,19 +195,11 @@ async function containers(): Promise<Line[]> {
   const bench = await startBenchCluster()
   try {
     const archive = dockerArchive({ Cmd: ['true'] })
-    await startMaster(bench, 10)
-    await agentsAdded(bench, 1, () =>
-      bench.start('agent', [
-        ...['--work-dir', bench.directory(), '--registration-backoff-ms', '0'],
-        ...['--resources', 'cpus:100;mem:100000;disk:100000'],
-      ]),
-    )
+    await startNodes(bench)
     const mesos = { image: { type: 'DOCKER', docker: { name: archive } } } as const
-    const each = { cpus: 0.1, mem: 32 }
     const scalar = (name: 'cpus' | 'mem') =>
       ({ name, type: 'SCALAR', scalar: { value: each[name] } }) as const
     const resources = [scalar('cpus'), scalar('mem')]
-    const limits = { mem: { value: 64 }, cpus: { value: 1 } }
     const bundle = bareBundle()
     const kinds = [
       [
@@ -247,6 +253,88 @@ async function containers(): Promise<Line[]> {
   }
 }
 
+interface Batch {
+  readonly perSecond: number
+  /** For each task, by process. */
+  readonly cpuMs: Readonly<Record<string, number>>
+}
+
+/** Launches commands for `durationMs`, and waits for their end. */
+async function runBatch(
+  bench: BenchCluster,
+  { master, agent }: Nodes,
+  durationMs: number,
+  more: NonNullable<TaskStreamOptions['more']>,
+): Promise<Batch> {
+  const cpuMs = (): Batch['cpuMs'] => {
+    const launchers = childrenCpuMs(agent.pid)
+    return {
+      master: master.usage().cpuMs,
+      broker: bench.broker.usage().cpuMs,
+      agent: agent.usage().cpuMs,
+      launcher: launchers.own,
+      commands: launchers.waitedFor,
+    }
+  }
+  const name = `batch-${randomUUID()}`
+  const shared = { perOffer: realInFlight, each, command: 'true', refuseSeconds: 0 }
+  const options = { ...shared, name, inFlight: realInFlight, more }
+  return streamed(bench, options, async (stream) => {
+    const [before, beginMs] = [cpuMs(), performance.now()]
+    while (stream.finished === 0 || performance.now() - beginMs < durationMs) await pause()
+    await stream.stop()
+    const perSecond = (1000 * stream.finished) / (performance.now() - beginMs)
+    return {
+      perSecond,
+      cpuMs: mapValues(cpuMs(), (ms, part) => (ms - before[part]!) / stream.finished),
+    }
+  })
+}
+
+/** The releases take turns, so that a change in the machine's speed affects both. */
+async function besideBaseline(): Promise<Line[]> {
+  if (BASELINE === undefined) return []
+  await using stack = new AsyncDisposableStack()
+  const releases = []
+  for (const program of [BASELINE, undefined]) {
+    const bench = stack.adopt(await startBenchCluster({ program }), (started) => started.stop())
+    releases.push({ bench, nodes: await startNodes(bench) })
+  }
+  for (const { bench, nodes } of releases) {
+    await runBatch(bench, nodes, alternation.warmMs, { limits })
+    await runBatch(bench, nodes, alternation.warmMs, {})
+  }
+  const lines: Line[] = []
+  for (const [what, more] of Object.entries({ 'real commands': {}, 'with limits': { limits } })) {
+    const sides = releases.map((release) => ({ ...release, batches: [] as Batch[] }))
+    for (let round = 0; round < alternation.rounds; round++) {
+      for (const { bench, nodes, batches } of round % 2 === 0 ? sides : sides.toReversed())
+        batches.push(await runBatch(bench, nodes, alternation.batchMs, more))
+    }
+    const [before, now] = [
+      lineOf(`${what}, BASELINE`, sides[0]!.batches),
+      lineOf(what, sides[1]!.batches),
+    ]
+    lines.push(before, {
+      ...now,
+      limit: before.value,
+      ratio: now.value / before.value,
+      target: '100 %',
+    })
+  }
+  return lines
+}
+
+function lineOf(what: string, batches: readonly Batch[]): Line {
+  const rates = batches.map(({ perSecond }) => perSecond)
+  const cpuMsByProcess = mapValues(batches[0]!.cpuMs, (_, part) =>
+    median(batches.map(({ cpuMs }) => cpuMs[part]!)),
+  )
+  const cpuMsPerTask = Object.values(cpuMsByProcess).reduce((sum, ms) => sum + ms)
+  const rate = { value: median(rates), unit: 'tasks/s', spread: spread(rates) } as const
+  return { what, ...rate, target: '', cpuMsPerTask, cpuMsByProcess }
+}
+
 async function simulatedTasks(): Promise<Line[]> {
   const given = { agents: simulatedAgents, frameworks: 1, in_flight: simulatedInFlight }
   const cases = [{ ...given, transport: 'nats', interval_ms: 100 }] as const
@@ -292,6 +380,7 @@ const parts = {
   commands: realCommands,
   containers,
   simulated: flags.codecs ? simulatedByCodec : simulatedTasks,
+  baseline: besideBaseline,
 }
 const lines: Line[] = []
 for (const [name, part] of Object.entries(parts))
@@ -317,9 +406,9 @@ else {
     ])
   }
   process.stdout.write(`${table}\n`)
-  for (const { cpuMsByProcess } of lines) {
+  for (const { what, cpuMsByProcess } of lines) {
     if (cpuMsByProcess === undefined) continue
     const parts = Object.entries(cpuMsByProcess).map(([name, ms]) => `${name} ${ms.toFixed(3)}`)
-    process.stdout.write(`CPU-ms per simulated task: ${parts.join(', ')}\n`)
+    process.stdout.write(`CPU-ms/task of ${what}: ${parts.join(', ')}\n`)
   }
 }

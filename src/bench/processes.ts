@@ -213,3 +213,17 @@ export function sessionCpuMs(session: number): number {
     .filter((fields) => Number(fields[3]) === session)
   return sum([...own.slice(13, 15), ...members.flatMap((fields) => fields.slice(11, 15))])
 }
+
+/** CPU time of the running children of a process, and of the descendants that those have waited for, ms. */
+export function childrenCpuMs(parent: number): {
+  readonly own: number
+  readonly waitedFor: number
+} {
+  const children = readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .map((pid) => attempt(() => statOf(pid)) ?? [])
+    .filter((fields) => Number(fields[1]) === parent)
+  const sum = (user: number): number =>
+    children.reduce((ms, fields) => ms + 10 * (Number(fields[user]) + Number(fields[user + 1])), 0)
+  return { own: sum(11), waitedFor: sum(13) }
+}
