@@ -58,10 +58,12 @@ sub open_output {
   # An archive that the task has fetched may have put a link there, which root would give to its user.
   sysopen my $handle, $path eq '' ? '/dev/null' : $path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK, 0644 or return;
   if ((stat $handle)[3] > 1) { $! = EPERM; return }
+  my @owner = $user ne '' ? (split /[:,]/, $user)[0, 1] : (stat _)[4, 5];
+  # An output that nobody wants is /dev/null, which keeps its owner.
+  $user eq '' or -c _ or chown @owner, $handle or return;
   fcntl $handle, F_SETFL, O_APPEND;
   my $file = 0 + (fcntl($handle, $duplicate, 3) // return);
-  defined $pipePath and keys(%files) + keys(%stamps) / 2 < $pipesMax and -f $handle or return [$file];
-  my @owner = $user ne '' ? (split /[:,]/, $user)[0, 1] : (stat _)[4, 5];
+  defined $pipePath and keys(%files) + keys(%stamps) / 2 < $pipesMax and -f _ or return [$file];
   POSIX::mkfifo($pipePath, 0600) or $! == EEXIST or return [$file];
   chmod 0666, $pipePath;
   chown @owner, $pipePath if $owner[0] != $>;
@@ -213,8 +215,8 @@ sub make_group {
 
 # The end of a process may interrupt the kernel while it applies a limit. Perl's own files need twice as many calls.
 sub set {
-  my ($path, $value) = @_;
-  my $file = POSIX::open($path, O_WRONLY) // return;
+  my ($path, $value, $flags) = @_;
+  my $file = POSIX::open($path, O_WRONLY | ($flags // 0), 0666) // return;
   my $written;
   do { $written = POSIX::write($file, $value, length $value) } until defined $written || $! != EINTR;
   POSIX::close($file);
@@ -363,7 +365,7 @@ sub become {
   my ($out, $err) = @{ $$command{outputs} };
   POSIX::setsid();
   # When memory runs out, the kernel must kill commands before a broker, a master or the agent.
-  set('/proc/self/oom_score_adj', 1000);
+  POSIX::write(POSIX::open('/proc/self/oom_score_adj', O_WRONLY | $closeOnExec) // -1, '1000', 4);
   POSIX::dup2($$err[0], 2);
   for (@{ $$command{entries} }) {
     if ($isInFirst) { $isInFirst = 0; next }
@@ -380,7 +382,7 @@ sub become {
   POSIX::dup2(@$out > 1 && POSIX::open($$out[1], O_RDWR | $closeOnExec) || $$out[0], 1);
   POSIX::dup2(@$err > 1 && POSIX::open($$err[1], O_RDWR | $closeOnExec) || $$err[0], 2);
   isolate($$command{directory}, $$command{isUnified} && $$command{group}, @{ $$command{steps} }) if @{ $$command{steps} };
-  switch($$command{user}, $$out[0], $$err[0]) if $$command{user} ne '';
+  switch($$command{user}) if $$command{user} ne '';
   grant();
   my $arguments = $$command{arguments};
   # Perl's own exec needs %ENV, which is slow to fill. It remains for the search in PATH, and for scripts without #!.
@@ -392,22 +394,16 @@ sub become {
   POSIX::_exit($missing ? 127 : 126);
 }
 
-# For good, with exactly these groups, and with the outputs. It never goes on as who it was.
+# For good, and with exactly these groups. It never goes on as who it was.
+# It reads the ids from variables, because each child would have to compile POSIX::getuid and its like.
 sub switch {
-  my ($user, @files) = @_;
-  my ($uid, $gid, @groups) = split /[:,]/, $user;
-  my $owns = 1;
-  for (@files) {
-    # An output that nobody wants is /dev/null, which keeps its owner.
-    open my $file, '>&', $_ or $owns = 0, last;
-    -c $file or chown $uid, $gid, $file or $owns = 0;
-  }
+  my ($uid, $gid, @groups) = split /[:,]/, $_[0];
   my %wanted = map { $_ => 1 } $gid, @groups;
   $) = join ' ', $gid, $gid, @groups;
   my %has = map { $_ => 1 } split ' ', $);
-  my $is = $owns && join(' ', sort keys %has) eq join(' ', sort keys %wanted)
+  my $is = join(' ', sort keys %has) eq join(' ', sort keys %wanted)
     && POSIX::setgid($gid) && POSIX::setuid($uid)
-    && POSIX::getgid() == $gid && POSIX::getuid() == $uid && POSIX::geteuid() == $uid;
+    && $( == $gid && $< == $uid && $> == $uid;
   $is or print STDERR "cannot become user $uid: $!\n" and POSIX::_exit(126);
 }
 
@@ -460,7 +456,7 @@ sub ended {
   close_pipes($record, $isPiped, @outputs);
   my $signal = $status & 127;
   my $code = $signal ? 128 + $signal : $status >> 8;
-  if (open my $file, '>', "$record.exit") { print $file "$code\n" }
+  set("$record.exit", "$code\n", O_CREAT | O_TRUNC);
   answer($id, 'ended', $code, @usage);
 }
 
