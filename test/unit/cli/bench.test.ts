@@ -13,6 +13,7 @@ import {
   readSavedFramework,
   renderFramework,
 } from '../../../src/cli/commands/bench/framework-report.ts'
+import { namesOf } from '../../../src/cli/commands/bench/names.ts'
 import { placementOf } from '../../../src/cli/commands/bench/orders.ts'
 import { actorsPlan, entitiesPlan, offersPlan } from '../../../src/cli/commands/bench/plans.ts'
 import { drawReport, renderReport, reportOf } from '../../../src/cli/commands/bench/report.ts'
@@ -58,6 +59,16 @@ test('within a node, actors are measured with one size', () => {
   const options = Value.Default(Type.Object(actorsSettings), { bytes: '1,2', in_flight: '9' })
   const cases = actorsPlan(options as never).cases.map((each) => Object.values(each).join(' '))
   assert.equal(cases, ['1 1', '1 1 9', '2 1', '2 1 9', '2 2', '2 2 9'])
+})
+
+test('--frozen applies to requests within a node, whose names say so', () => {
+  const options = Value.Default(Type.Object(actorsSettings), { frozen: true, in_flight: '9' })
+  assert.equal(namesOf(actorsPlan(options as never).cases).own, [
+    '1 node, 128 B, one way',
+    '1 node, 128 B frozen, 9 in flight',
+    '2 nodes, 128 B, one way',
+    '2 nodes, 128 B, 9 in flight',
+  ])
 })
 
 for (const [line, problem] of [

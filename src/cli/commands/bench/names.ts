@@ -21,8 +21,10 @@ export function wordsOf(given: Case): string[] {
       ...(history ? [`history ${history}`] : []),
     ]
   }
-  if ('nodes' in given)
-    return [several(given.nodes, 'node'), `${figure(given.bytes)} B`, inFlight[0] ?? 'one way']
+  if ('nodes' in given) {
+    const body = `${figure(given.bytes)} B${given.frozen ? ' frozen' : ''}`
+    return [several(given.nodes, 'node'), body, inFlight[0] ?? 'one way']
+  }
   const { agents, frameworks, transport, interval_ms, exclusive_offers } = given
   const way = {
     nats: 'NATS',

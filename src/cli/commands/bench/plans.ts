@@ -43,10 +43,11 @@ export function actorsPlan(options: Values<typeof actorsSettings>): Plan {
   const inFlight = requestsOf(options.in_flight, sizes)
   const cases = counts('--nodes', options.nodes, 2).flatMap((count): ActorsCase[] => {
     const nodes = count === 1 ? 1 : 2
+    const frozen = nodes === 1 && options.frozen && { frozen: true }
     // The sizes are meant for the broker, so one node gets only the first.
     return (nodes === 1 ? sizes.slice(0, 1) : sizes).flatMap((bytes) => [
       { nodes, bytes },
-      ...inFlight.map((in_flight) => ({ nodes, bytes, in_flight }) as const),
+      ...inFlight.map((in_flight) => ({ nodes, bytes, in_flight, ...frozen }) as const),
     ])
   })
   return limited({ benchmark: 'actors', durationMs: durationOf(options), cases })

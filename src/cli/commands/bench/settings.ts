@@ -71,6 +71,7 @@ export const actorsSettings = {
   nodes: list('1: within a node; 2: between two', '1,2'),
   bytes: list('size of a payload, up to 65536', '128'),
   in_flight: list('number of requests that wait for their answer', '1,250'),
+  frozen: option.flag('freeze requests and answers within a node, so that it does not copy them'),
   ...ofAll('3s', `--bytes ${sweeps.bytes}`),
 }
 
