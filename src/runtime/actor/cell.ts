@@ -145,7 +145,10 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
   }
 
   watch(result: unknown): void {
-    if (!(result instanceof Promise)) return
+    if (result instanceof Promise) this.#crashOnRejection(result)
+  }
+
+  #crashOnRejection(result: Promise<unknown>): void {
     result.catch((error: unknown) => {
       if (this.phase === 'dead') this.owner.report(this, 'a promise', error)
       this.owner.call(this, () => {
@@ -226,7 +229,8 @@ export class Cell extends EffectRecorder<Cell> implements RuntimeContext {
     // has ended until the next full collection.
     const relayInTurn: typeof relay = (source, target, event) => {
       if (this.inTurn) relay(source, target, event)
-      else this.owner.callIn(this.tracing?.active, this, () => relay(source, target, event))
+      // A closure here would cost every turn the allocation of its scope.
+      else this.owner.callIn(this.tracing?.active, this, relay.bind(null, source, target, event))
     }
     system._relay = relayInTurn
   }

@@ -84,10 +84,15 @@ export abstract class EffectRecorder<Cell extends Recorded> implements Context {
   }
 
   get asks(): Asks {
-    this.#asks ??= new Asks(this.ports.clock, (ask, outcome) =>
+    this.#asks ??= this.#newAsks()
+    return this.#asks
+  }
+
+  /** Not in the getter, because V8 allocates a closure's scope in each call of the function around it. */
+  #newAsks(): Asks {
+    return new Asks(this.ports.clock, (ask, outcome) =>
       this.owner.router.enqueue(this.cell, new Envelope(REPLY, outcome, this.self, this.self, ask)),
     )
-    return this.#asks
   }
 
   protected get ownTimers(): Timers {

@@ -48,11 +48,17 @@ export class RunQueue {
   readonly #urgent = new Ring<Cell>()
   /** The cells that have served one message each since the last reading of the clock. */
   readonly #untimed = new Ring<Cell>(LOOK)
+  readonly #isolatedSlice: () => void
   #scheduled = false
   #running = false
 
   constructor(options: RunQueueOptions) {
+    const { tracer } = options
     this.#options = options
+    const slice = () => this.#slice()
+    const untraced = tracer === undefined ? slice : () => tracer.run(undefined, slice)
+    // A slice serves all callers, so it must not have the stores or the trace of the first one.
+    this.#isolatedSlice = () => withoutAsyncContext(untraced)
   }
 
   /** Called when a cell has messages. */
@@ -72,11 +78,7 @@ export class RunQueue {
   schedule(): void {
     if (this.#scheduled || this.#running) return
     this.#scheduled = true
-    const { clock, tracer } = this.#options
-    const slice = () => this.#slice()
-    const untraced = tracer === undefined ? slice : () => tracer.run(undefined, slice)
-    // A slice serves all callers, so it must not have the stores or the trace of the first one.
-    clock.defer(() => withoutAsyncContext(untraced))
+    this.#options.clock.defer(this.#isolatedSlice)
   }
 
   #slice(): void {
@@ -150,15 +152,18 @@ export class RunQueue {
     const { clock, serve } = this.#options
     if (urgent) cell.queuedUrgent = false
     else cell.queued = false
-    const isLeft = () => cell.phase !== 'dead' && !cell.paused && cell.mailbox.has(urgent)
     let served = serve(cell, 1, urgent)
-    while (isLeft() && served < QUANTUM) {
+    while (hasMore(cell, urgent) && served < QUANTUM) {
       const tookMs = clock.monotonic() - now
       if (tookMs >= Math.min(QUANTUM_MS, served * LONG_MS)) break
       const look = tookMs > served * SHORT_MS ? 1 : LOOK
       served += serve(cell, Math.min(look, QUANTUM - served), urgent)
     }
-    if (isLeft()) this.wake(cell, urgent)
+    if (hasMore(cell, urgent)) this.wake(cell, urgent)
     return served
   }
+}
+
+function hasMore(cell: Cell, urgent: boolean): boolean {
+  return cell.phase !== 'dead' && !cell.paused && cell.mailbox.has(urgent)
 }
