@@ -56,6 +56,15 @@ test('a plan names what no agent has, even if it were idle', async () => {
   await w.stop()
 })
 
+test('a plan gives at most 1,000 such warnings, and counts the others', async () => {
+  const w = await cluster()
+  const jobs = Array.from({ length: 1002 }, (_, at) => [`j${at}`, { command: 'true', cpus: 9 }])
+  const lines = (await warningsOf(w, { job: Object.fromEntries(jobs) })).split('\n')
+  assert.is(lines.length, 1000)
+  assert.match(lines.at(-1), /2 more such warnings are not shown$/)
+  await w.stop()
+})
+
 test('a cluster without agents says nothing about what will fit', async () => {
   const w = await cluster({ agents: 0 })
   assert.is(await warningsOf(w, { job: { a: { command: 'true', cpus: 500 } } }), '')

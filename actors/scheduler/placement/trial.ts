@@ -63,7 +63,8 @@ export function whenSurveyed({ surveyor, cx }: Core, isPlan: boolean, then: () =
   if (surveyor.isFresh(ageMs)) return void then()
   const waiting = [then]
   const end = () => waiting.pop()?.()
-  cx.after(`survey ${cx.newId()}`, isPlan ? 3000 + agents / 5 : 500, end)
+  // Commands repeat a call that has no answer after 3 s.
+  cx.after(`survey ${cx.newId()}`, isPlan ? 2000 : 500, end)
   surveyor.read({ notBeforeMs: cx.monotonic() - ageMs }, end)
 }
 

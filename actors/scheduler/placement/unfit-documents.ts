@@ -16,13 +16,16 @@ import type { Core } from '../core/state.ts'
 import { OUTDATED_MS } from '../core/survey.ts'
 import { trialsOf } from './trial.ts'
 
+/** So that the answer fits into a message. */
+const WARNINGS_MAX = 1000
+
 /** Empty without a survey, and while a new master still waits for its agents. */
 export function unfitWarnings(state: Core, documents: WorkloadDocuments): Finding[] {
   const trials = state.surveyor.isFresh(OUTDATED_MS) ? trialsOf(state) : undefined
   if (trials === undefined || trials.survey.awaited.length > 0) return []
   /** By top-level role: what the services so far need together. */
   const lasting = new Map<string, Amounts>()
-  return eachDocument(documents).flatMap(({ kind, name, document }) => {
+  const findings = eachDocument(documents).flatMap(({ kind, name, document }) => {
     const count = countAtOnce(state, kind, name, document)
     const top = topRoleOf(rolesOfName(state.roles, name).main)
     const beside = lasting.getOrInsertComputed(top, noAmounts)
@@ -38,6 +41,9 @@ export function unfitWarnings(state: Core, documents: WorkloadDocuments): Findin
     ]
     return all.flatMap((reason) => (reason === undefined ? [] : { ...reason, kind, name }))
   })
+  const [last, ...others] = findings.splice(WARNINGS_MAX - 1)
+  const more = others.length > 0 ? `. ${others.length} more such warnings are not shown` : ''
+  return last === undefined ? findings : [...findings, { ...last, message: last.message + more }]
 }
 
 /** The tasks of an array can take turns. A service without a count keeps the one that it has. */
