@@ -1,6 +1,9 @@
 /** Compares this tree with another release, whose `dist/src/cli/main.js` is in BASELINE. */
 import { median } from './statistics.ts'
 
+/** A figure may be optional, if all repeats have it or none has. */
+type Numbers<Figures> = { readonly [Key in keyof Figures]: number }
+
 export interface Compared<Figures> {
   readonly own: Figures
   /** Absent without BASELINE. */
@@ -11,7 +14,7 @@ export interface Compared<Figures> {
  * Measures both in alternation, and returns the median of each figure.
  * @param measure gets the other release's program, or undefined for this tree
  */
-export async function besideBaseline<Figures extends Record<keyof Figures, number>>(
+export async function besideBaseline<Figures extends Numbers<Figures>>(
   repeats: number,
   measure: (program: string | undefined) => Promise<Figures>,
 ): Promise<Compared<Figures>> {
@@ -25,9 +28,9 @@ export async function besideBaseline<Figures extends Record<keyof Figures, numbe
   return { own: mediansOf(own), ...(BASELINE && { baseline: mediansOf(others) }) }
 }
 
-function mediansOf<Figures extends Record<keyof Figures, number>>(all: Figures[]): Figures {
+function mediansOf<Figures extends Numbers<Figures>>(all: Figures[]): Figures {
   const keys = Object.keys(all[0] ?? {}) as Array<keyof Figures>
-  const medians = keys.map((key) => [key, median(all.map((each) => each[key]))])
+  const medians = keys.map((key) => [key, median(all.map((each) => each[key] as number))])
   return Object.fromEntries(medians) as Figures
 }
 
