@@ -85,7 +85,7 @@ const ownOptions: Readonly<Record<string, { value?: string; names: readonly stri
     value: 'PART',
     names: ['entities', 'entity-reads', 'entity-outage', 'entity-overload', 'tracing', 'log'],
   },
-  part: { value: 'PART', names: ['actors', 'answers', 'failover', 'launch'] },
+  part: { value: 'PART', names: ['actors', 'answers', 'failover', 'launch', 'sizes'] },
   profile: {
     value: 'DIR',
     names: [
@@ -96,6 +96,7 @@ const ownOptions: Readonly<Record<string, { value?: string; names: readonly stri
       'proxy',
       'services',
       'arrays',
+      'sizes',
       'entities',
       'responsiveness',
     ],
@@ -113,6 +114,7 @@ const ownOptions: Readonly<Record<string, { value?: string; names: readonly stri
       'tracing',
       'services',
       'arrays',
+      'sizes',
       'responsiveness',
     ],
   },
