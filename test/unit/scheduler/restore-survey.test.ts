@@ -1,5 +1,6 @@
 /** What a restored scheduler learns from the master. */
 import { survey } from '../../../actors/scheduler/restore/survey.ts'
+import { RestoredVolumes } from '../../../actors/scheduler/restore/volumes.ts'
 import { decode, encode } from '../../../protocol/codec.ts'
 import { ok } from '../../../protocol/result.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -48,6 +49,29 @@ test('an instance comes with the last statuses of its parts, which name their im
       ],
     ],
   )
+})
+
+test('data is released only by a survey that was requested after a task first wanted it', () => {
+  const template = { storage: { data: 10 } }
+  const document = { name: 'db' }
+  const workload = { record: 'service/db', document, templateToLaunch: () => template }
+  const group = { name: 'db', template: () => template, pending: [{ index: 0 }], members: [] }
+  const state = {
+    cx: { monotonic: () => 2000 },
+    records: { get() {}, put() {} },
+    roles: { main: '*', storage: 'services' },
+    workloads: new Map(),
+    retainedVolumes: new Map(),
+    transfers: new Map(),
+  }
+  const volumes = new RestoredVolumes(state, 0, { isAwaited: () => false, request() {} })
+  const claimsAfter = (askedMs: number) => {
+    volumes.take({ askedMs, agents: [], awaited: new Map() }, true)
+    return volumes.claimsOn({ service: 'db', index: 0 }).map(({ by }) => by)
+  }
+  volumes.review(workload, { groups: [group] })
+  assert.equal(claimsAfter(1000), ['survey'])
+  assert.equal(claimsAfter(3000), [])
 })
 
 test.run()
