@@ -12,14 +12,15 @@
  * - `books` has the sums of the scheduler's tasks, and `servedMs` when each role last started one.
  * - `restarts` is the room of crashed instances that are about to start again.
  */
+
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { type Amounts, amountsIn } from '../../../src/workloads/fit/amounts.ts'
-import { maintenanceMs, VACATE_MS } from '../core/state.ts'
+import { VACATE_MS } from '../core/state.ts'
+import { OUTDATED_MS } from '../core/survey.ts'
 import { bindingIdOf } from '../data/volumes/bindings.ts'
 import { capacityOf } from './queue/capacity.ts'
 import type { DecisionInput } from './queue/model.ts'
 import type { PlacementState } from './state.ts'
-import { OUTDATED_MS } from './survey.ts'
 import type { Waiter } from './waiter.ts'
 
 /**
@@ -80,7 +81,7 @@ function offeredIn(offers: readonly Offer[]): DecisionInput['offered'] {
 function isClosed(state: PlacementState, waiter: Waiter, agentId: string, nowMs: number): boolean {
   const { roles, feasibility, agents, maintenance, promisedAgents } = state
   if (!roles.has(waiter.role) || feasibility.reasons.has(waiter.group.name)) return true
-  const beginMs = maintenance.get(agentId) ?? maintenanceMs(agents.get(agentId)?.offer ?? {})
+  const beginMs = maintenance.get(agentId) ?? agents.get(agentId) ?? Number.POSITIVE_INFINITY
   if (beginMs - nowMs <= VACATE_MS) return true
   return (promisedAgents.get(agentId)?.role ?? waiter.role) !== waiter.role
 }

@@ -12,7 +12,7 @@ import type { Offer } from '../../../protocol/v1/index.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
-import type { Core } from '../core/state.ts'
+import { type Core, maintenanceMs } from '../core/state.ts'
 import { deletePlan } from '../core/tables.ts'
 import { nextDemandMs, stateDemand } from './demand.ts'
 import { admitDrivers } from './driver-admission.ts'
@@ -88,10 +88,10 @@ export function place(state: PlacementState, isNew: boolean, nowMs: number): num
 }
 
 export function addOffer(state: PlacementState, offer: Offer): void {
-  const { offers, agents, cx } = state
+  const { offers, agents } = state
   state.knowsGpus ||= offersGpus(offer)
   offers.set(offer.id.value, offer)
-  agents.set(offer.agent_id.value, { offer, atMs: cx.monotonic() })
+  agents.set(offer.agent_id.value, maintenanceMs(offer))
 }
 
 /**

@@ -34,8 +34,8 @@ export interface PlacementState extends Core {
   readonly failingHosts: FailingHosts
   /** The unanswered offers, by offer id. */
   readonly offers: Map<string, Offer>
-  /** By agent id: the agent's last offer, answered or not, and when that offer came (monotonic). */
-  readonly agents: Map<string, { readonly offer: Offer; readonly atMs: number }>
+  /** By id of each agent that has made an offer: when its maintenance begins, or Infinity. */
+  readonly agents: Map<string, number>
   /** By role: true if the role was last revived, and false if its offers were last suppressed. */
   readonly isRevived: Map<string, boolean>
   /**
