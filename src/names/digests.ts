@@ -1,16 +1,16 @@
 /** The digests by which the scheduler and agents compare their tables of names (protocol/names.ts). */
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { keyOfEntry, NAME_BUCKETS, type NameEntry } from '../../protocol/names.ts'
 
 export function digestOf(value: object): bigint {
-  return createHash('sha256').update(JSON.stringify(value)).digest().readBigUInt64BE()
+  return BigInt(`0x${hash('sha256', JSON.stringify(value)).slice(0, 16)}`)
 }
 
 /** By FNV-1a, over UTF-16 code units. */
 export function bucketOf(key: string): number {
-  let hash = 0x811c9dc5
-  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193)
-  return (hash >>> 0) % NAME_BUCKETS
+  let state = 0x811c9dc5
+  for (let at = 0; at < key.length; at++) state = Math.imul(state ^ key.charCodeAt(at), 0x01000193)
+  return (state >>> 0) % NAME_BUCKETS
 }
 
 /** Adds the digest of an entry to its bucket's digest, or takes it out again. */
