@@ -39,8 +39,7 @@ export function ask<M extends Message>(
   const subject = agent === undefined ? names.masterCall : names.agentCall(agent)
   const call = encode(onBehalfOf({ type: message.name, ...(payload as object) }, principal))
   cx.request(subject, call, { timeoutMs }, (outcome) => {
-    // A copy, because bytes in the answer would be views into a buffer of the connection.
-    const decoded = outcome.ok ? decode(new Uint8Array(outcome.value)) : undefined
+    const decoded = outcome.ok ? decode(outcome.value) : undefined
     if (!decoded?.ok) return then(undefined)
     const { error } = decoded.value.value as { readonly error?: Failure }
     then(error === undefined ? ok(decoded.value.value as Reply<M>) : err(error))
