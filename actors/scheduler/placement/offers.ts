@@ -17,16 +17,12 @@
 
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { resources } from '../../../src/resources/index.ts'
-import {
-  type Amounts,
-  addAmounts,
-  excessOf,
-  noAmounts,
-} from '../../../src/workloads/fit/amounts.ts'
+import { type Amounts, amountsIn, excessOf, totalOf } from '../../../src/workloads/fit/amounts.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import { nextTemplateOf } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { saveWorkload } from '../core/state.ts'
+import { FRESH_MS, OUTDATED_MS } from '../core/survey.ts'
 import { Assignment } from './assign.ts'
 import { decisionInputOf } from './decision-input.ts'
 import { RemainingOffer } from './fit.ts'
@@ -49,7 +45,6 @@ import { preemptorsAmong } from './queue/preemptions.ts'
 import { levelsOf } from './queue/shares.ts'
 import { getsStorage, isLimited, lacksPlaces, patienceOf, refreshPlaces } from './spread.ts'
 import type { PlacementState } from './state.ts'
-import { FRESH_MS, OUTDATED_MS } from './survey.ts'
 import type { Waiter } from './waiter.ts'
 
 /** The master does not repeat a declined offer for this long, unless the role is revived. */
@@ -316,12 +311,10 @@ function hasNewAgent({ offers, surveyor: { last } }: PlacementState): boolean {
 function fittingCounter(offers: Iterable<Offer>): (waiter: Waiter, most: number) => number {
   let sizes: Amounts[] | undefined
   return ({ group }, most) => {
-    sizes ??= [...Map.groupBy(offers, ({ agent_id }) => agent_id.value).values()].map((own) => {
-      const sum = noAmounts()
-      for (const { name, scalar } of own.flatMap((each) => each.resources ?? []))
-        addAmounts(sum, { [name]: scalar?.value })
-      return sum
-    })
+    sizes ??= Map.groupBy(offers, ({ agent_id }) => agent_id.value)
+      .values()
+      .map((own) => totalOf(own.map(({ resources = [] }) => amountsIn(resources, true))))
+      .toArray()
     const needed = launchAmounts(nextTemplateOf(group))
     let count = 0
     for (const size of sizes) if (excessOf(needed, size) === undefined && ++count === most) break

@@ -31,11 +31,17 @@ export function totalOf(all: Iterable<SomeAmounts>): Amounts {
   return [...all].reduce<Amounts>((sum, each) => addAmounts(sum, each), noAmounts())
 }
 
-/** Without revocable resources. */
-export function amountsIn(resources: readonly Resource[]): Amounts {
+/** By default without revocable resources. */
+export function amountsIn(resources: readonly Resource[], withRevocable = false): Amounts {
   const sum = noAmounts()
-  for (const { name, scalar, revocable } of resources)
-    if (revocable === undefined) addAmounts(sum, { [name]: scalar?.value })
+  // Each decision calls this for every offer, and a computed key is slow.
+  for (const { name, scalar, revocable } of resources) {
+    if (scalar === undefined || (revocable !== undefined && !withRevocable)) continue
+    if (name === 'cpus') sum.cpus += scalar.value
+    else if (name === 'mem') sum.mem += scalar.value
+    else if (name === 'disk') sum.disk += scalar.value
+    else if (name === 'gpus') sum.gpus += scalar.value
+  }
   return sum
 }
 

@@ -11,7 +11,8 @@
  * that time. Other frameworks use 4, so the agent's `size` is 12. If the books later say 9, then 3
  * are free.
  */
-import type { AgentState, Resource } from '../../../../protocol/v1/index.ts'
+
+import type { Resource } from '../../../../protocol/v1/index.ts'
 import {
   isPersistentVolume,
   isReserved,
@@ -31,10 +32,10 @@ import {
   totalOf,
 } from '../../../../src/workloads/fit/amounts.ts'
 import { topRoleOf } from '../../core/roles.ts'
+import { type ClusterSurvey, idOf, type SurveyedAgent } from '../../core/survey.ts'
 import { bindingIdOf } from '../../data/volumes/bindings.ts'
-import { idOf } from '../../data/volumes/on-agents.ts'
 import { RemainingOffer } from '../fit.ts'
-import { type ClusterSurvey, hasGpus, wholeOffer } from '../survey.ts'
+import { hasGpus, wholeOffer } from '../survey.ts'
 
 export interface Capacity {
   readonly hosts: readonly Host[]
@@ -56,11 +57,14 @@ export interface Capacity {
   readonly consumedByOthers: ReadonlyMap<string, Amounts>
 }
 
-/** One agent, as the queue sees it. */
-export interface Host {
+/**
+ * One agent, as the queue sees it.
+ *
+ * Example: an agent has 16 cpus, of which 4 are reserved for `eng` and idle, and other frameworks
+ * use 2. Then `foreign` is 2, `exclusive` has 4 for `eng`, and `size` is 10.
+ */
+export class Host {
   readonly id: string
-  /** The agent as an offer, for checks of its name, attributes and features. */
-  readonly agent: RemainingOffer
   readonly hasGpus: boolean
   /**
    * What any role could have here if all tasks of this scheduler ended. Exclusive room is not
@@ -74,6 +78,31 @@ export interface Host {
    * left out.
    */
   readonly exclusive: readonly Exclusive[]
+  readonly #surveyed: SurveyedAgent
+  #agent: RemainingOffer | undefined
+
+  /** @param own what the books had for the agent at the time of the survey */
+  constructor(agent: SurveyedAgent, own: SomeAmounts = {}) {
+    const [total, allocated] = [common(agent.total_resources), common(agent.allocated_resources)]
+    this.#surveyed = agent
+    this.id = idOf(agent)
+    this.hasGpus = hasGpus(agent)
+    this.foreign = atLeastNothing(addAmounts(amountsIn(allocated), own, -1))
+    this.size = addAmounts(amountsIn(total), this.foreign, -1)
+    const reserved = total.filter((each) => isReserved(each))
+    this.exclusive = [...Map.groupBy(reserved, reservationRole)].map(([role, all]) => {
+      const inUse = allocated.filter((each) => isReserved(each) && reservationRole(each) === role)
+      const amounts = atLeastNothing(addAmounts(amountsIn(all), amountsIn(inUse), -1))
+      addAmounts(this.size, amounts, -1)
+      return { role, amounts }
+    })
+  }
+
+  /** The agent as an offer, for checks of its name, attributes and features. Most are never checked. */
+  get agent(): RemainingOffer {
+    this.#agent ??= new RemainingOffer(wholeOffer(this.#surveyed, '*'))
+    return this.#agent
+  }
 }
 
 /** Room that only one role and its subroles can use. */
@@ -92,7 +121,7 @@ export function capacityOf(survey: ClusterSurvey): Capacity {
 }
 
 function measure(survey: ClusterSurvey): Capacity {
-  const hosts = survey.agents.map((agent) => hostOf(agent, survey.own.byAgent.get(idOf(agent))))
+  const hosts = survey.agents.map((agent) => new Host(agent, survey.own.byAgent.get(idOf(agent))))
   const byRole = Map.groupBy(
     hosts.flatMap(({ exclusive }) => exclusive),
     ({ role }) => role,
@@ -111,30 +140,6 @@ function measure(survey: ClusterSurvey): Capacity {
     guarantees: survey.guarantees,
     consumedByOthers: consumedByOthers(survey),
   }
-}
-
-/**
- * Example: an agent has 16 cpus, of which 4 are reserved for `eng` and idle, and other frameworks
- * use 2. Then `foreign` is 2, `exclusive` has 4 for `eng`, and `size` is 10.
- * @param own what the books had for the agent at the time of the survey
- */
-function hostOf(agent: AgentState, own: SomeAmounts = {}): Host {
-  const [total, allocated] = [common(agent.total_resources), common(agent.allocated_resources)]
-  const foreign = atLeastNothing(addAmounts(amountsIn(allocated), own, -1))
-  const size = addAmounts(amountsIn(total), foreign, -1)
-  const exclusive = [
-    ...Map.groupBy(
-      total.filter((each) => isReserved(each)),
-      reservationRole,
-    ),
-  ].map(([role, all]) => {
-    const inUse = allocated.filter((each) => isReserved(each) && reservationRole(each) === role)
-    const amounts = atLeastNothing(addAmounts(amountsIn(all), amountsIn(inUse), -1))
-    addAmounts(size, amounts, -1)
-    return { role, amounts }
-  })
-  const offer = new RemainingOffer(wholeOffer(agent, '*'))
-  return { id: idOf(agent), agent: offer, hasGpus: hasGpus(agent), size, foreign, exclusive }
 }
 
 /**
