@@ -16,7 +16,7 @@
  * its offer arrives. The `rank` of the class "spare" is 0, and that of "preferred" is 2.
  */
 
-import type { AgentState, Resource } from '../../../protocol/v1/index.ts'
+import type { Resource } from '../../../protocol/v1/index.ts'
 import { literalPattern } from '../../../src/base/input/regex.ts'
 import type { Need } from '../../../src/framework/index.ts'
 import { isAllocatableTo, isPersistentVolume } from '../../../src/resources/index.ts'
@@ -38,9 +38,9 @@ import { storageOf } from '../../../src/workloads/uses.ts'
 import type { PendingTask, VolumeBinding } from '../core/groups.ts'
 import { nextTemplateOf, siblingsOf, type TaskGroup } from '../core/groups.ts'
 import { rolesOfName, topRoleOf } from '../core/roles.ts'
+import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import { tieOf } from '../data/ties.ts'
 import { volumeId } from '../data/volumes/bindings.ts'
-import { idOf } from '../data/volumes/on-agents.ts'
 import { OVERDUE_MS } from './queue/claims.ts'
 import type { Claim } from './queue/model.ts'
 import { isLimited, spreadingOf } from './spread.ts'
@@ -162,7 +162,7 @@ function isCutByQuotas(state: PlacementState, role: string): boolean {
  * offer that cpu and only 1 more. With this further need, the master offers 3. The need is marked
  * revocable, so that the master neither keeps room nor preempts for it.
  */
-function needOfIdleStorage(agent: AgentState, role: string): Need | undefined {
+function needOfIdleStorage(agent: SurveyedAgent, role: string): Need | undefined {
   const reserved = (all: readonly Resource[] = []) =>
     amountsIn(
       all.filter(

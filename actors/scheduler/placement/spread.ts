@@ -14,13 +14,14 @@
  * A waiter's *patience* is the time for which it may still wait. `Spreading` is the record of one
  * such wait. A *group* is the tasks of one service (`isLasting`), or of one run of a job.
  */
+
 import { placesOf } from '../../../src/workloads/fit/attributes.ts'
 import { countedAttributes } from '../../../src/workloads/fit/constraints.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { topRoleOf } from '../core/roles.ts'
+import type { ClusterSurvey } from '../core/survey.ts'
 import type { PlacementState } from './state.ts'
-import type { ClusterSurvey } from './survey.ts'
 import type { Spreading, Waiter } from './waiter.ts'
 
 /**

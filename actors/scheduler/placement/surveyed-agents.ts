@@ -8,16 +8,15 @@
  * allocated, 6 of them to the scheduler, whose tasks now use 9. Then 16 - 4 - 9 = 3 are free.
  */
 
-import type { AgentState } from '../../../protocol/v1/index.ts'
 import { addAmounts, amountsIn, atLeastNothing } from '../../../src/workloads/fit/amounts.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { takesSharedRoom } from '../core/books.ts'
+import { type ClusterSurvey, idOf, type SurveyedAgent } from '../core/survey.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import { idOf } from '../data/volumes/on-agents.ts'
 import { RemainingOffer } from './fit.ts'
 import type { PlacementState } from './state.ts'
-import { type ClusterSurvey, hasGpus, usableBy, wholeOffer } from './survey.ts'
+import { hasGpus, usableBy, wholeOffer } from './survey.ts'
 
 type Agents = ReadonlyMap<string, RemainingOffer>
 
@@ -74,12 +73,12 @@ function occupied(agents: Agents, placed: readonly Placed[]): Agents {
 }
 
 /** What a role could get on the agent if the agent were idle. */
-export function wholeAgent(agent: AgentState, role: string): RemainingOffer {
+export function wholeAgent(agent: SurveyedAgent, role: string): RemainingOffer {
   return new RemainingOffer(wholeOffer(agent, role), undefined, hasGpus(agent))
 }
 
 /** What other frameworks used on the agent at the time of the survey. */
-export function foreignUse(agent: AgentState, survey: ClusterSurvey, role: string) {
+export function foreignUse(agent: SurveyedAgent, survey: ClusterSurvey, role: string) {
   const all = amountsIn(usableBy(role, agent.allocated_resources))
   return atLeastNothing(addAmounts(all, survey.own.byAgent.get(idOf(agent)) ?? {}, -1))
 }

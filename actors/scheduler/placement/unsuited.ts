@@ -12,15 +12,16 @@
  * The facts come from the *survey*, the master's last answer about all agents. A *domain* is a
  * region or a zone.
  */
+
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { literalPattern } from '../../../src/base/input/regex.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf, missingInOffer } from '../../../src/workloads/fit/features.ts'
 import type { Place } from '../../../src/workloads/spec.ts'
 import { nextTemplateOf, siblingsOf } from '../core/groups.ts'
+import { type ClusterSurvey, OUTDATED_MS } from '../core/survey.ts'
 import { capacityOf } from './queue/capacity.ts'
 import type { PlacementState } from './state.ts'
-import { type ClusterSurvey, OUTDATED_MS } from './survey.ts'
 import { wholeAgent } from './surveyed-agents.ts'
 import type { Waiter } from './waiter.ts'
 

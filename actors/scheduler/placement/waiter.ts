@@ -10,8 +10,8 @@
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import type { TaskGroup } from '../core/groups.ts'
+import type { ClusterSurvey } from '../core/survey.ts'
 import type { Workload } from '../core/workload.ts'
-import type { ClusterSurvey } from './survey.ts'
 
 /** A group that wants tasks. */
 export interface Waiter {

@@ -34,8 +34,8 @@ import {
 } from '../../../../src/workloads/fit/amounts.ts'
 import type { Books } from '../../core/books.ts'
 import { rolesOfName, type WorkloadRoles } from '../../core/roles.ts'
+import type { ClusterSurvey } from '../../core/survey.ts'
 import type { Workload } from '../../core/workload.ts'
-import type { ClusterSurvey } from '../survey.ts'
 import type { Waiter } from '../waiter.ts'
 
 /**

@@ -1,10 +1,11 @@
 /** Finds out whether another role could use what a service gives back. */
+
 import { GetMetrics } from '../../../../protocol/operator/index.ts'
 import { readList } from '../../core/requests.ts'
 import { rolesOfName } from '../../core/roles.ts'
+import { OUTDATED_MS } from '../../core/survey.ts'
 import { explainQuota } from '../../placement/failures.ts'
 import type { PlacementState } from '../../placement/state.ts'
-import { OUTDATED_MS } from '../../placement/survey.ts'
 
 const waitingGauge = /^allocator\/mesos\/roles\/(.+)\/tasks_waiting_for_room$/
 
