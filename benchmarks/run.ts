@@ -26,6 +26,7 @@ const benchmarks = [
   'scale',
   'sizes',
   'services',
+  'plan',
   'arrays',
   'queue',
   'replay',
