@@ -28,7 +28,7 @@ import { readList, readPages } from './requests.ts'
 
 /** The fields that the scheduler uses. Agents share equal parts, so nobody may change one. */
 export interface SurveyedAgent
-  extends Pick<AgentState, 'active' | 'version' | 'total_resources' | 'allocated_resources'> {
+  extends Pick<AgentState, 'active' | 'total_resources' | 'allocated_resources'> {
   readonly agent_info: Omit<AgentInfo, 'port' | 'resources'>
   /** An operator has deactivated or drained it. */
   readonly deactivated?: boolean
@@ -218,7 +218,6 @@ function trimmed(agent: AgentState, shared: Shared): SurveyedAgent {
   return {
     agent_info: trimmedInfo(agent_info, shared),
     active,
-    version: shared(agent.version),
     deactivated: agent.deactivated === true || agent.drain_info !== undefined,
     total_resources: total_resources.map(shared),
     allocated_resources: allocated_resources.map(shared),

@@ -8,8 +8,6 @@ import { PARENT_TASK_LABEL } from '../../../src/workloads/headroom.ts'
 import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import { bindingIdOf } from '../data/volumes/bindings.ts'
 
-export { type ClusterSurvey, FRESH_MS, OUTDATED_MS, Surveyor } from '../core/survey.ts'
-
 /**
  * The id of the task in which a framework runs, if the framework says so in a label, as a Spark
  * driver does.

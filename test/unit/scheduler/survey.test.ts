@@ -133,7 +133,6 @@ test('it keeps only the fields in use, and equal resources once', () => {
   assert.equal(registered[1], {
     agent_info: { id: { value: 'b' }, hostname: 'b' },
     active: false,
-    version: '1',
     deactivated: true,
     total_resources: [cpus],
     allocated_resources: [],

@@ -6,8 +6,6 @@ import type { VolumeBinding } from '../../core/groups.ts'
 import { idOf, type SurveyedAgent } from '../../core/survey.ts'
 import { volumeId } from './bindings.ts'
 
-export { idOf }
-
 /** Ids, by directory. */
 export function volumeIds(binding: VolumeBinding): Record<string, string> {
   return mapValues(binding.volumes, (_, folder) => volumeId(binding, folder))
