@@ -38,6 +38,8 @@ const SLOW_MS = 2000
 /** After a change, the next row waits until the nodes use at most a fifth of a core, or this long. */
 const SETTLE_MS_MAX = 5000
 const SETTLE_STEP_MS = 50
+/** As the brokers of `meseta up` and `meseta init` have. A file with 10,000 documents needs 2 MB. */
+const MAX_PAYLOAD = 8 * 1024 * 1024
 
 interface Sample {
   readonly ms: number
@@ -56,7 +58,9 @@ const results = new Map<string, Result>()
 
 async function measureSize(size: number, column: number): Promise<void> {
   await using closing = new AsyncDisposableStack()
-  const bench = closing.adopt(await startBenchCluster(), ({ stop }) => stop())
+  const bench = closing.adopt(await startBenchCluster({ maxPayload: MAX_PAYLOAD }), ({ stop }) =>
+    stop(),
+  )
   progress(`filling a cluster with ${size} of each thing`)
   const cluster = await fillCluster(bench, size, flags.profile && `${flags.profile}/${size}`)
   closing.defer(cluster.fleet.kill)

@@ -66,6 +66,8 @@ export interface BenchCluster {
 }
 
 export interface ClusterOptions {
+  /** The broker's limit for a message, bytes. Default: NATS' own, 1 MB. */
+  readonly maxPayload?: number
   /** Default: `bench`. */
   readonly cluster?: string
   /**
@@ -79,7 +81,7 @@ export interface ClusterOptions {
 
 /** Starts a broker and connects to it. */
 export async function startBenchCluster(options: ClusterOptions = {}): Promise<BenchCluster> {
-  const { cluster = 'bench', secured = false, program } = options
+  const { cluster = 'bench', secured = false, program, maxPayload } = options
   const processes = new Processes()
   processes.failed.catch(({ message }: Error) => {
     process.stderr.write(`${message}\n`)
@@ -89,7 +91,10 @@ export async function startBenchCluster(options: ClusterOptions = {}): Promise<B
   const port = await freePort(0)
   const nodes = { cluster, directory: directory(), masters: ['master'], agents: [] }
   const security = secured ? makeSecurity(nodes, port) : undefined
-  const server = await processes.broker(security && { port, config: security.config })
+  const server = await processes.broker({
+    ...(security && { port, config: security.config }),
+    ...(maxPayload && { maxPayload }),
+  })
   const credentials = security && readFileSync(join(security.credentials, 'operator.creds'))
   const nats = await connect({
     servers: server.url,

@@ -20,7 +20,7 @@ const reads = [
   'leader',
   'wait',
   'queue',
-  'top --once',
+  'top --once --agent real',
   'usage',
   'usage --by job',
   'audit',
@@ -126,6 +126,7 @@ const changes = [
  * `data.bin` has 60 MB, TENFOLD is 100000, and MOST is 10-99990.
  */
 const bulk = [
+  ['top --once'],
   ['doctor'],
   ['service export'],
   ['job export'],
