@@ -12,22 +12,19 @@ import { Shares } from '../../placement/queue/shares.ts'
 import { explainPreemption } from '../../placement/reserved.ts'
 import { findStarved } from '../../placement/starved.ts'
 import type { PlacementState } from '../../placement/state.ts'
+import { whenSurveyed } from '../../placement/trial.ts'
 import { waitersOf } from '../../placement/waiters.ts'
 import { frameworksSeenBy, maySee } from '../access.ts'
 import type { Caller, Handlers } from '../handlers.ts'
 import { existing } from '../needs.ts'
 
-/** Somebody who has just changed a weight or a quota expects to see it. */
-const SURVEY_MS = 2000
-
 export const queueCalls: Handlers<PlacementState, 'GET_QUEUE'> = {
   GET_QUEUE(state, _call, answer, caller) {
-    const list = () =>
+    whenSurveyed(state, false, () =>
       findStarved(state, (starved) =>
         answer.listed({ get_queue: { queue: queueOf(state, caller, starved) } }),
-      )
-    if (state.surveyor.isFresh(SURVEY_MS)) list()
-    else state.surveyor.read({ notBeforeMs: state.cx.monotonic() - SURVEY_MS }, list)
+      ),
+    )
   },
 }
 
