@@ -6,6 +6,7 @@
  * The time limit is for silence: a change may take longer while the scheduler is storing it.
  */
 
+import { isObject } from '../../protocol/is-object.ts'
 import type { Reply } from '../../protocol/message.ts'
 import type { GetScheduler } from '../../protocol/scheduler-identity.ts'
 import { sleep } from '../base/time.ts'
@@ -20,6 +21,9 @@ const ATTEMPT_MS = 3000
 const REPEAT_MS = 30_000
 /** The longest wait for the answer to a chunk of a file. It leaves time for one more attempt. */
 const CHUNK_MS_MAX = 24_000
+/** A file of documents gets more time for each of them, and for each repeat. */
+const DOCUMENT_MS = 2
+const APPLY_MS_MAX = 12_000
 /** The scheduler remembers an id for five minutes. After that, only these may take effect again. */
 const HARMLESS_TWICE = new Set(['SEND_FILE', 'STOP_RUN'])
 const REMEMBERED_MS = 280_000
@@ -42,9 +46,8 @@ export class SchedulerCalls {
   async send(call: { readonly type: string }, send: Send): Promise<object> {
     const isChange = !call.type.startsWith('GET_')
     const change = isChange ? { request_id: this.#random.uuid(), ...call } : undefined
-    // A chunk can take long on a slow network, where early repeats would only add to the queue.
-    const isChunk = call.type === 'SEND_FILE'
-    let attemptMs = Math.max(ATTEMPT_MS, isChunk ? Math.min(3 * this.#chunkMs, CHUNK_MS_MAX) : 0)
+    const { firstMs, longestMs } = this.#attemptsOf(call)
+    let attemptMs = firstMs
     const beginMs = this.#clock.monotonic()
     const endMs = beginMs + (HARMLESS_TWICE.has(call.type) ? Infinity : REMEMBERED_MS)
     const progress: Progress = { writes: undefined, sinceMs: beginMs }
@@ -53,7 +56,7 @@ export class SchedulerCalls {
       const sentMs = this.#clock.monotonic()
       try {
         const answer = await send(change ?? call, change && attemptMs)
-        if (isChunk) this.#chunkMs = this.#clock.monotonic() - sentMs
+        if (call.type === 'SEND_FILE') this.#chunkMs = this.#clock.monotonic() - sentMs
         return answer
       } catch (error) {
         const { code } = error as { code?: unknown }
@@ -65,10 +68,24 @@ export class SchedulerCalls {
           throw lost ?? error
         // Beside the next attempt, which must not wait for a scheduler that is gone.
         if (isLost) void this.#checkProgress(change.request_id, progress, send)
-        if (isLost && isChunk) attemptMs = Math.min(2 * attemptMs, CHUNK_MS_MAX)
+        if (isLost) attemptMs = Math.min(2 * attemptMs, longestMs)
       }
       await sleep(this.#clock, PAUSE_MS)
     }
+  }
+
+  /**
+   * How long to wait for the first answer, and for later ones at most. A chunk can take long on a slow
+   * network, and documents in a large cluster. Early repeats would only add to the work.
+   */
+  #attemptsOf(call: { readonly type: string }): { firstMs: number; longestMs: number } {
+    if (call.type === 'SEND_FILE') {
+      const firstMs = Math.max(ATTEMPT_MS, Math.min(3 * this.#chunkMs, CHUNK_MS_MAX))
+      return { firstMs, longestMs: CHUNK_MS_MAX }
+    }
+    if (call.type !== 'APPLY_WORK') return { firstMs: ATTEMPT_MS, longestMs: ATTEMPT_MS }
+    const firstMs = ATTEMPT_MS + DOCUMENT_MS * documentsIn(call)
+    return { firstMs, longestMs: Math.max(firstMs, APPLY_MS_MAX) }
   }
 
   async #checkProgress(request_id: string, progress: Progress, send: Send): Promise<void> {
@@ -79,6 +96,13 @@ export class SchedulerCalls {
     progress.writes = writes
     progress.sinceMs = this.#clock.monotonic()
   }
+}
+
+/** The gateway passes on calls that nobody has checked yet. */
+function documentsIn(call: object): number {
+  const { work } = (call as { readonly apply_work?: { readonly work?: unknown } }).apply_work ?? {}
+  const tables = isObject(work) ? Object.values(work).filter(isObject) : []
+  return tables.reduce((sum, table) => sum + Object.keys(table).length, 0)
 }
 
 interface Progress {

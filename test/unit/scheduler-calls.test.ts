@@ -51,7 +51,7 @@ test('a change that is never answered ends with the time-out, not with the last 
 
 /** Sends changes in a row. `answerMs` says how long an attempt that is sent at some time would take. */
 async function slowly(
-  types: readonly string[],
+  changes: ReadonlyArray<string | { readonly type: string }>,
   answerMs: (nowMs: number) => number,
   progress: (nowMs: number) => number | undefined = () => undefined,
 ) {
@@ -69,7 +69,8 @@ async function slowly(
     return {}
   }
   const sendAll = async () => {
-    for (const type of types) await calls.send({ type }, send)
+    for (const each of changes)
+      await calls.send(typeof each === 'string' ? { type: each } : each, send)
     return 'answered'
   }
   const ended = sendAll()
@@ -104,6 +105,16 @@ test('a change times out 30 s after its last progress', async () => {
 test('on a slow network, only the first chunk of a file is repeated', async () => {
   const { outcome, attempts } = await slowly(Array(10).fill('SEND_FILE'), () => 10_000)
   assert.equal([outcome, attempts], ['answered', 12])
+})
+
+test('documents get more time on each repeat, and thousands of them at once', async () => {
+  const slow = await slowly(['APPLY_WORK'], () => 10_000)
+  assert.equal([slow.outcome, slow.attempts], ['answered', 3])
+  const job = Object.fromEntries(Array.from({ length: 10_000 }, (_, index) => [`j${index}`, {}]))
+  const large = await slowly([{ type: 'APPLY_WORK', apply_work: { work: { job } } }], () => 20_000)
+  assert.equal([large.outcome, large.attempts], ['answered', 1])
+  const never = await slowly(['APPLY_WORK'], () => Number.POSITIVE_INFINITY)
+  assert.equal([never.outcome, never.seconds], ['TIMEOUT', 33])
 })
 
 test.run()
