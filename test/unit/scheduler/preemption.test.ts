@@ -36,7 +36,7 @@ test('work preempts after three minutes, and the decision says so before', () =>
   const { wait } = submit(model, 2)
   assert.equal(killedAfter(model, DUE_MS - 1), [])
   assert.ok(model.decision.preemptions.get(wait).isPossible)
-  assert.is(model.decision.searchMs, wait.beganMs + DUE_MS)
+  assert.is(model.decision.searchMs, wait.beganMs + DUE_MS + 1000)
   assert.equal(killedAfter(model, 1), ['young'])
 })
 

@@ -253,7 +253,7 @@ function openAgents(accounts: Accounts): OpenAgents {
  * agent. A kind shares its lapses. Otherwise 1,000 equal jobs would claim the same room in vain one
  * after the other, for 3 s each.
  */
-function kindOf(want: Want): string {
+export function kindOf(want: Want): string {
   const { role, size, count, waiter } = want
   return JSON.stringify([role, size, count, waiter.group.place, onlyAgentOf(want)])
 }

@@ -10,8 +10,8 @@
  * - The *books* are the sums of the scheduler's tasks, and a *survey* is the master's last answer
  *   about agents and quotas.
  *
- * Each decision makes all claims and reservations anew. Only `entries`, `attempts` and `preemptions`
- * carry over to the next decision.
+ * Each decision makes all claims and reservations anew. Only `entries`, `attempts`, `preemptions` and
+ * `prospects` carry over to the next decision.
  */
 import type { Amounts } from '../../../../src/workloads/fit/amounts.ts'
 import type { Books } from '../../core/books.ts'
@@ -79,7 +79,9 @@ export interface Decision {
    * By kind of task (claims.ts): the history of its claims since a task of that kind last started.
    */
   readonly attempts: ReadonlyMap<string, ClaimAttempt>
-  readonly preemptions: ReadonlyMap<Wait, Preemption>
+  readonly preemptions: ReadonlyMap<Wait, PreemptingState>
+  /** By kind of task: whether victims could make room for one, and until when that answer is used. */
+  readonly prospects: ReadonlyMap<string, Prospect>
   /** The tasks to kill, each with the waiter of a higher class that it ends for. */
   readonly victims: ReadonlyArray<{ workload: Workload; task: TaskRecord; preemptor: Waiter }>
   /** When a waiter next searches for victims, so that a decision must follow. Infinity if none does. */
@@ -97,6 +99,7 @@ export const NO_DECISION: Decision = {
   reservations: [],
   attempts: new Map(),
   preemptions: new Map(),
+  prospects: new Map(),
   victims: [],
   searchMs: Number.POSITIVE_INFINITY,
   isIncomplete: false,
@@ -199,15 +202,20 @@ export interface ReservingState {
 }
 
 /** What the queue remembers about a waiter in whose role a lower class runs (preemptions.ts). */
-export interface Preemption {
+export interface PreemptingState {
   /** From when the waiter may kill, and when it next searches for victims. */
   readonly dueMs: number
   readonly searchMs: number
-  /** At the last search before `dueMs`, victims would have made room. */
+  /** It is not due yet, and victims could make room for it. */
   readonly isPossible: boolean
   /** The room that the waiter has killed for, and when the waiter last asked for it. */
   readonly holds: readonly Hold[]
   readonly reviewedMs: number
+}
+
+export interface Prospect {
+  readonly isPossible: boolean
+  readonly untilMs: number
 }
 
 /** Room for one task that is free, or that ending tasks will free. */

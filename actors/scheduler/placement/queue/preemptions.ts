@@ -13,11 +13,15 @@ import { roleOfName } from '../../../../protocol/work/names.ts'
 import type { Books } from '../../core/books.ts'
 import type { Wait, Waiter } from '../waiter.ts'
 import { type Accounts, onlyAgentOf } from './accounts.ts'
-import type { Claim, Decision, Hold, Preemption, Want } from './model.ts'
+import { kindOf } from './claims.ts'
+import type { Claim, Decision, Hold, PreemptingState, Prospect, Want } from './model.ts'
+import { excludesSiblings } from './slots.ts'
 import { Victims } from './victims.ts'
 
 /** How long a waiter waits for free room before it preempts. */
 const PREEMPT_AFTER_MS = 180_000
+/** Work that was submitted together chooses its victims in one decision, this long after it is due. */
+const TOGETHER_MS = 1000
 /** The pause after a waiter's kills. Another framework may take the room, and would do so again. */
 const AGAIN_MS = 60_000
 /** The pause between two searches of one waiter for victims. */
@@ -44,9 +48,10 @@ export function preemptorsAmong(waiters: readonly Waiter[], books: Books): Waite
 export class Preemptions {
   readonly #accounts: Accounts
   readonly #victims: Victims
-  readonly #all = new Map<Waiter, Preemption>()
+  readonly #all = new Map<Waiter, PreemptingState>()
   /** The held room that waiters have claimed in this decision. It stays theirs until they start. */
   readonly #claimed: Hold[] = []
+  readonly #prospects: Map<string, Prospect>
   #preemptors: ReadonlySet<Waiter> | undefined
   #searched = 0
   #nextMs = Number.POSITIVE_INFINITY
@@ -55,6 +60,9 @@ export class Preemptions {
     const { waiters, last, monotonicMs } = accounts.input
     this.#accounts = accounts
     this.#victims = new Victims(accounts)
+    this.#prospects = new Map(
+      last.prospects.entries().filter(([, each]) => monotonicMs < each.untilMs),
+    )
     for (const waiter of last.preemptions.size > 0 ? waiters : []) {
       const known = last.preemptions.get(waiter.wait)
       if (known === undefined) continue
@@ -88,7 +96,7 @@ export class Preemptions {
    * @param blocked one want for each of its tasks without room, or one for its gang
    */
   review(waiter: Waiter, blocked: readonly Want[]): boolean {
-    const { input, monotonicMs, capacity } = this.#accounts
+    const { input, monotonicMs } = this.#accounts
     const victims = this.#victims
     const held = victims.holdsOf(waiter)
     this.#preemptors ??= new Set(preemptorsAmong(input.waiters, input.books))
@@ -96,9 +104,9 @@ export class Preemptions {
       if (this.#all.has(waiter)) this.#update(waiter, { isPossible: false })
       return false
     }
-    const { dueMs, searchMs } = this.#update(waiter, { reviewedMs: monotonicMs })
-    const isDue = monotonicMs >= dueMs
-    const searches = monotonicMs >= searchMs && this.#searched < SEARCHED_MAX
+    const known = this.#update(waiter, { reviewedMs: monotonicMs })
+    const isDue = monotonicMs >= known.dueMs
+    const searches = isDue && monotonicMs >= known.searchMs && this.#searched < SEARCHED_MAX
     victims.release(held)
     const previous = held.map(({ agentId }) => agentId)
     const killed = victims.chosen.size
@@ -106,31 +114,35 @@ export class Preemptions {
     for (const wants of Map.groupBy(blocked, batchOf).values()) {
       const want = wants[0] as Want
       const tasks = wants.length * want.count
-      if (searches && isDue) victims.makeRoom(want, tasks, previous, true)
-      else owed -= victims.makeRoom(want, Math.min(owed, tasks), previous, false)
+      if (searches && (held.length > 0 || (this.#isPossible(want) ?? true))) {
+        this.#searched += this.#accounts.hostsFor(want).length
+        if (victims.makeRoom(want, tasks, previous, true) === 0) this.#noteProspect(want, false)
+      } else owed -= victims.makeRoom(want, Math.min(owed, tasks), previous, false)
     }
     const kills = victims.chosen.size > killed
     // Room that is free by the books is a matter for claims, which lapse if the books are wrong.
     if (!kills && !victims.holdsOf(waiter).some((hold) => victims.isAwaited(hold)))
       victims.release(victims.holdsOf(waiter))
     const holds = victims.holdsOf(waiter)
-    if (searches) {
-      this.#searched += capacity.hosts.length
-      const pauseMs = isDue ? SEARCH_MS : Math.min(SEARCH_MS, dueMs - monotonicMs)
-      const isPossible = !isDue && holds.length === 0 && victims.couldMakeRoom(blocked[0] as Want)
-      this.#update(waiter, { isPossible, searchMs: monotonicMs + pauseMs })
-    }
+    const isPossible =
+      !isDue && holds.length === 0 && (this.#isPossible(blocked[0] as Want) ?? known.isPossible)
+    const searchMs = searches ? monotonicMs + SEARCH_MS : known.searchMs
+    this.#update(waiter, { isPossible, searchMs })
     if (kills) this.#update(waiter, { holds, dueMs: monotonicMs + AGAIN_MS })
-    this.#nextMs = Math.min(this.#nextMs, this.#update(waiter, {}).searchMs)
+    this.#nextMs = Math.min(
+      this.#nextMs,
+      monotonicMs + SEARCH_MS,
+      Math.max(known.dueMs + TOGETHER_MS, searchMs),
+    )
     return holds.length > 0
   }
 
   /** Call this after the last turn. */
-  finish(): Pick<Decision, 'preemptions' | 'victims' | 'searchMs'> {
+  finish(): Pick<Decision, 'preemptions' | 'prospects' | 'victims' | 'searchMs'> {
     const victims = this.#victims
     victims.spare()
     const claimed = Map.groupBy(this.#claimed, ({ want }) => want.waiter)
-    const preemptions = new Map<Wait, Preemption>()
+    const preemptions = new Map<Wait, PreemptingState>()
     for (const [waiter, preemption] of this.#all) {
       // Without kills, a waiter keeps no more room than it had.
       const all = [...(claimed.get(waiter) ?? []), ...victims.holdsOf(waiter)]
@@ -141,16 +153,43 @@ export class Preemptions {
     const chosen = [...victims.chosen].flatMap(([{ workload, tasks }, preemptor]) =>
       tasks.map((task) => ({ workload, task, preemptor })),
     )
-    return { preemptions, victims: chosen, searchMs: this.#nextMs }
+    return { preemptions, prospects: this.#prospects, victims: chosen, searchMs: this.#nextMs }
   }
 
-  #update(waiter: Waiter, changes: Partial<Preemption>): Preemption {
+  /**
+   * Whether victims could make room for the want. Like tasks share the answer, or a long queue would
+   * search all the time. Undefined if this decision has searched enough.
+   */
+  #isPossible(want: Want): boolean | undefined {
+    const known = this.#prospects.get(prospectOf(want))
+    if (known !== undefined || this.#searched >= SEARCHED_MAX) return known?.isPossible
+    this.#searched += this.#accounts.hostsFor(want).length
+    return this.#noteProspect(want, this.#victims.couldMakeRoom(want))
+  }
+
+  /** With many kinds of task and many agents, each answer is used for longer. */
+  #noteProspect(want: Want, isPossible: boolean): boolean {
+    const agents = this.#prospects.size * this.#accounts.hostsFor(want).length
+    const untilMs = this.#accounts.monotonicMs + SEARCH_MS * Math.max(1, agents / SEARCHED_MAX)
+    this.#prospects.set(prospectOf(want), { isPossible, untilMs })
+    return isPossible
+  }
+
+  #update(waiter: Waiter, changes: Partial<PreemptingState>): PreemptingState {
     const dueMs = waiter.wait.beganMs + PREEMPT_AFTER_MS
     const first = { dueMs, searchMs: 0, reviewedMs: 0, isPossible: false, holds: [] }
     const preemption = { ...(this.#all.get(waiter) ?? first), ...changes }
     this.#all.set(waiter, preemption)
     return preemption
   }
+}
+
+/** Equal for tasks that the same victims would help. */
+function prospectOf(want: Want): string {
+  const { waiter, request } = want
+  const own = request.barred !== undefined || excludesSiblings(want) ? waiter.group.name : ''
+  const passing = [waiter.workload.rank, waiter.isLasting, waiter.group.timeLimit]
+  return JSON.stringify([kindOf(want), request.features, passing, own])
 }
 
 /** Equal for the tasks of one waiter that can use the same room. */

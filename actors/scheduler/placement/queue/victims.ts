@@ -99,13 +99,12 @@ export class Victims {
     })
   }
 
-  /** Whether victims would make room for the want. This chooses none. */
+  /** Whether the want would have room without lower classes. This chooses none. */
   couldMakeRoom(want: Want): boolean {
     const before = this.chosen.size
     const tasks = this.makeRoom(want, want.count, [], true)
-    const needsVictims = this.chosen.size > before
     this.#undo(want, tasks, before)
-    return needsVictims
+    return tasks > 0
   }
 
   /**
@@ -237,18 +236,25 @@ export class Victims {
       task.agent_id === account.host?.id && blocksPort(want, task)
     for (const each of account.host ? candidates : [])
       if (isOpen(each) && each.tasks.some(hasPort)) take(each)
-    for (let names = lacking(room, want, least); names.length > 0;) {
+    let names = lacking(room, want, least)
+    // A limit may have thousands of candidates, but few sizes. Of each, only the next one competes.
+    const sizeOf = (victim: Victim) => `${Object.values(freedBy(victim))} ${killsOf(victim)}`
+    const open = names.length > 0 ? candidates.filter(isOpen).reverse() : []
+    const lines = [...Map.groupBy(open, sizeOf).values()]
+    for (; names.length > 0; names = lacking(room, want, least)) {
       const lack = addAmounts(toAmounts(want.size, most), room, -1)
-      let best: { victim?: Victim; gain: number } = { gain: 0 }
-      for (const victim of candidates.filter(isOpen)) {
+      let best: { line?: Victim[]; gain: number } = { gain: 0 }
+      for (const line of lines) {
+        const [victim, rival] = [line.at(-1), best.line?.at(-1)]
+        if (victim === undefined) continue
         const freed = freedBy(victim)
         const part = names.reduce((sum, name) => sum + Math.min(1, freed[name] / lack[name]), 0)
         const gain = part / killsOf(victim)
-        if (gain > best.gain + TOLERANCE) best = { victim, gain }
+        const winsTie = rival !== undefined && byValue(victim, rival) < 0
+        if (gain > best.gain + (winsTie ? -TOLERANCE : TOLERANCE)) best = { line, gain }
       }
-      if (best.victim === undefined) break
-      take(best.victim)
-      names = lacking(room, want, least)
+      if (best.line === undefined) break
+      take(best.line.pop() as Victim)
     }
     const places = Math.min(most, placesIn(room, want.size))
     return { victims: [...victims].sort(byValue), places, cost: kills / places, most }
