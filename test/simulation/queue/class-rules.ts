@@ -77,7 +77,8 @@ export function missedPreemption(
     const { work, beganS } = waiter
     const { atS, running, waiting } = moment
     if (atS - beganS < dueS + patienceS) return undefined
-    const isVictim = (task: Task) => task.end === 'killed' && toldOf(task) <= atS + roundS
+    // Its last search for victims may be 10 s old.
+    const isVictim = (task: Task) => task.end === 'killed' && toldOf(task) <= atS + patienceS
     const staying = running.filter((task) => !isVictim(task))
     const equal = staying.filter((task) => !outranks(work, task.work))
     const victims = tasks.filter(isVictim)
