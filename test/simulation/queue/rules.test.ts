@@ -106,6 +106,18 @@ test('Q1: a higher class, a service, a guarantee and a short time limit pass res
   assert.equal(besideLarge(job('long', 1, 10, { limitS: 600 })), [])
 })
 
+test("Q1: no job backfills until a nomination has lapsed, although the other framework's tasks have ended", () => {
+  const overtaker = job('overtaker', 2, 3, { kind: 'framework' })
+  const startingAt = (startS: number, overtakerEndS: number) => {
+    const short = ran(job('short', 1, 10, { limitS: 60 }), startS)
+    const tasks = [ran(limited, 0), ran(overtaker, 3, overtakerEndS), short]
+    return broken({ tasks, waiting: [large], endS: 120 })
+  }
+  // It lapses 30 s after that end, or after twice the wait until then.
+  assert.equal([startingAt(45, 12), startingAt(55, 12)], [[], ['Q1']])
+  assert.equal([startingAt(100, 32), startingAt(105, 32)], [[], ['Q1']])
+})
+
 test('Q1: a wait is excused if a guarantee will keep the room when the reserving work starts', () => {
   const owner = job('owner', 4, 0, { role: 'shop', limitS: 300 })
   const story = { tasks: [ran(owner, 0)], waiting: [large, job('small', 3, 10)] }
@@ -165,6 +177,22 @@ test('Q2: the first in the queue must reserve once a smaller task has passed it'
   assert.equal(broken({ ...story, tasks: [...story.tasks, ran(job('quick', 1, 9), 9, 11)] }), [
     'Q2',
   ])
+})
+
+test('Q2: a task that was ahead in the queue has not passed it', () => {
+  const quick = job('quick', 1, 1)
+  const tasks = [ran(limited, 0, 30), ran(quick, 9, 11), ran(job('later', 1, 20), 20)]
+  const withQuickAt = (position: number) => {
+    const shown = (atS: number) =>
+      atS > 9
+        ? [entry(large, 'NO_ROOM')]
+        : [
+            entry(quick, 'AWAITS_OFFER', { position }),
+            entry(large, 'NO_ROOM', { position: 3 - position }),
+          ]
+    return broken({ tasks, waiting: [large], shown })
+  }
+  assert.equal([withQuickAt(1), withQuickAt(2)], [[], ['Q2']])
 })
 
 test('Q2: work starts by the time that the queue has shown, unless something passes it', () => {
