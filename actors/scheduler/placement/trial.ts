@@ -65,7 +65,12 @@ export function whenSurveyed({ surveyor, cx }: Core, isPlan: boolean, then: () =
   const end = () => waiting.pop()?.()
   // Commands repeat a call that has no answer after 3 s.
   cx.after(`survey ${cx.newId()}`, isPlan ? 2000 : 500, end)
-  surveyor.read({ notBeforeMs: cx.monotonic() - ageMs }, end)
+  const isFirst = surveyor.last === undefined
+  surveyor.read({ notBeforeMs: cx.monotonic() - ageMs }, () => {
+    end()
+    // Agents may still be joining a new cluster, so the placement of this work takes its own survey.
+    if (isFirst && !isPlan) surveyor.expire()
+  })
 }
 
 export class Trials {
