@@ -108,7 +108,14 @@ export class ViewCache {
     for (const [key, { begunMs }] of this.#entries) {
       if (nowMs - begunMs > ttlMs) this.#entries.delete(key)
     }
-    const made = this.#make(parseLocation(address), known?.last)
+    const at = this.#sources.now()
+    // Otherwise a page whose answers always take too long would never appear.
+    const keepLate = (view: View) => {
+      const current = this.#entries.get(address)
+      if (current !== undefined && (current.last?.at ?? at) <= at)
+        current.last = { view: JSON.stringify(view), at }
+    }
+    const made = this.#make(parseLocation(address), known?.last, keepLate)
     const entry: Entry = { begunMs: nowMs, made, tookMs: 0, last: known?.last }
     this.#entries.set(address, entry)
     made.then(
@@ -125,12 +132,17 @@ export class ViewCache {
   /**
    * @param before the previous content, which stays while the cluster does not answer, and the
    * frame says why
+   * @param onLate gets a view that has come after the time limit
    */
-  async #make(location: PageLocation, before: LastView | undefined): Promise<RenderedView> {
+  async #make(
+    location: PageLocation,
+    before: LastView | undefined,
+    onLate: (view: View) => void,
+  ): Promise<RenderedView> {
     const { context, history, now } = this.#sources
     history.lostAt = context.leader() === undefined ? (history.lostAt ?? now()) : undefined
     const contents = await this.#read()
-    const view = contents === undefined ? unread : await this.#view(location, contents)
+    const view = contents === undefined ? unread : await this.#view(location, contents, onLate)
     const isTrouble = contents === undefined || view === undefined
     const kept = isTrouble ? before : undefined
     const staleAt = Math.min(kept?.at ?? now(), this.#unreadAt ?? now())
@@ -164,12 +176,19 @@ export class ViewCache {
   }
 
   /** Undefined: the cluster does not answer the page's requests. */
-  async #view(location: PageLocation, contents: Contents): Promise<View | undefined> {
+  async #view(
+    location: PageLocation,
+    contents: Contents,
+    onLate: (view: View) => void,
+  ): Promise<View | undefined> {
     const [name = ''] = location.path
     const make = Object.hasOwn(views, name) ? views[name] : undefined
     if (make === undefined) return notFoundView
     const made = (async () => make({ ...location, ...this.#sources, contents }))().catch(deniedView)
-    return withTimeout(made, this.#clock, timeoutMs)
+    const view = await withTimeout(made, this.#clock, timeoutMs)
+    // A late failure changes nothing, because the page already says that the cluster does not answer.
+    if (view === undefined) made.then(onLate, () => {})
+    return view
   }
 }
 
