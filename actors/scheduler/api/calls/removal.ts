@@ -17,6 +17,7 @@ import { dropUnplacedStorage } from '../../data/named.ts'
 import { recordRemovedTasks } from '../../data/removed-tasks.ts'
 import { retainVolumes } from '../../data/retained.ts'
 import { idleJobs } from '../../jobs/expiry.ts'
+import { isActive } from '../../jobs/job.ts'
 import { JobWorkload, jobOf, jobWorkloads } from '../../jobs/workload.ts'
 import { forgetPlan } from '../../placement/place.ts'
 import { forgetRoute, reassignRoutes } from '../../services/traffic/routing.ts'
@@ -110,6 +111,7 @@ function removeWorkload(
   reason = 'its job was removed',
 ): void {
   const { record } = workload
+  const wasIdle = isIdleJob(state, workload)
   deleteWorkload(state, record)
   const keys =
     workload instanceof JobWorkload ? state.jobs.submissions.remove(workload, reason) : []
@@ -125,8 +127,9 @@ function removeWorkload(
     }
     dropUnplacedStorage(state.data)
     if (workload instanceof JobWorkload) workload.wakeChildren()
-    // Its group may have fallen apart.
-    scheduleEvaluation(state)
+    // Its group may have fallen apart. But an evaluation passes over all services and jobs, which
+    // would slow down the removal of thousands that have ended.
+    if (!wasIdle || state.dirty.size > 0) scheduleEvaluation(state)
     done()
   }
   const storage = recordRemovedTasks(state.data, workload).map((record) => ({ record }))
@@ -134,4 +137,13 @@ function removeWorkload(
     whenRecorded: (then) => whenRecorded(() => whenSaved(state, [...storage, ...keys], then)),
     done: end,
   })
+}
+
+/** Whether it is a job that neither has nor wants tasks, and ties no other work to a host. */
+function isIdleJob({ data }: SchedulerState, workload: Workload): boolean {
+  return (
+    workload instanceof JobWorkload &&
+    workload.document.runs.every((run) => !isActive(run) && run.members.length === 0) &&
+    data.colocations.get(workload.record) === undefined
+  )
 }
