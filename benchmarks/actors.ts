@@ -4,16 +4,16 @@
  *
  * node build/benchmarks/actors.js [--quick] [--json] [--part NAME]
  *
- * BASELINE names the `dist/src/cli/main.js` of another release. Its requests within a node then take turns with
- * ours. It copies its bodies in all rows.
+ * Each figure for requests within a node comes from a new process of the release build. BASELINE names the
+ * `dist/src/cli/main.js` of another release, which then runs in the same way. It copies its bodies in all rows.
  */
 import { execFile } from 'node:child_process'
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { parseArgs, promisify } from 'node:util'
 import Table from 'cli-table3'
 import { systemClock, systemPorts } from '../src/adapters/index.ts'
 import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'
-import type { ActorsCase } from '../src/bench/actors.ts'
+import type { ActorsCase, ActorsResult } from '../src/bench/actors.ts'
 import type { CaseResult } from '../src/bench/plan.ts'
 import {
   type ChildSpec,
@@ -38,7 +38,10 @@ const { values: flags } = parseArgs({
 })
 const { quick, json } = flags
 const { BASELINE } = process.env
+const repository = resolve(import.meta.dirname, '..', '..')
 const durationMs = quick ? 300 : 2000
+/** Shorter, because `meseta bench actors` first measures one-way messages for as long. */
+const localRequestsMs = quick ? 100 : 700
 /** Pairs of actors in libprocess' benchmark LargeNumberOfLinks. */
 const pairs = quick ? 1000 : 5000
 const rounds = 5
@@ -71,7 +74,7 @@ Erlang also: gives each process its own heap, and can interrupt a process anywhe
 const idle = table({ label: 'idle', messages: [], init: () => null, handlers: {} })
 
 const runs = (part: string) => (flags.part ?? part) === part
-const erlang = hasErlang() ? await openErlang(resolve(import.meta.dirname, '..', '..')) : undefined
+const erlang = hasErlang() ? await openErlang(repository) : undefined
 if (erlang === undefined)
   process.stderr.write(
     'Erlang is not installed (Debian: erlang-base): there is no peer to compare with\n',
@@ -81,7 +84,11 @@ if (json) process.stdout.write(`${JSON.stringify({ benchmark: 'actors', lines },
 else print(lines)
 
 async function measureAll(): Promise<Line[]> {
-  return [...(await exchanges()), ...(runs('local') ? await onOneNode() : [])]
+  return [
+    ...(await exchanges()),
+    ...(runs('local-requests') ? await requestsWithinNode() : []),
+    ...(runs('local') ? await onOneNode() : []),
+  ]
 }
 
 /** Starts a child under the node's root, and returns a function that stops it. */
@@ -198,29 +205,55 @@ function breakLinks(node: Node, done: (operations: number) => void): void {
   for (const stop of stops) stop()
 }
 
-type Exchange = readonly [part: string, what: string, target: string, ActorsCase]
-
-function localRequests(in_flight: number, bytes: number, frozen: boolean): Exchange {
-  const what = `local requests, ${in_flight} in flight, ${bytes} B, ${frozen ? 'frozen' : 'copied'}`
-  return ['local-requests', what, '', { nodes: 1, bytes, in_flight, frozen }]
-}
-
-/** Requests a second within a node of another release. */
-async function rateOf(main: string, { bytes, in_flight }: ActorsCase): Promise<number> {
-  const load = ['--nodes=1', `--bytes=${bytes}`, `--in-flight=${in_flight}`]
-  const args = [
-    main,
-    'bench',
-    'actors',
-    ...load,
-    `--duration=${durationMs}ms`,
-    '--runs=1',
-    '-o',
-    'json',
+async function requestsWithinNode(): Promise<Line[]> {
+  // The development build has the same code in many more modules.
+  await promisify(execFile)(process.execPath, [join(repository, 'src', 'build.mjs')])
+  return [
+    ...(await copiedAndFrozen({ nodes: 1, bytes: 16, in_flight: 250 })),
+    ...(await copiedAndFrozen({ nodes: 1, bytes: 128, in_flight: 1 })),
   ]
-  const { stdout } = await promisify(execFile)(process.execPath, args)
-  return (JSON.parse(stdout) as { results: CaseResult[] }).results[0]!.per_second
 }
+
+/** Both lines refer to the same runs of Erlang and of the baseline. */
+async function copiedAndFrozen(given: ActorsCase): Promise<Line[]> {
+  const main = join(repository, 'dist', 'src', 'cli', 'main.js')
+  const ours = { copied: [] as number[], frozen: [] as number[] }
+  const ofErlang: number[] = []
+  const ofBaseline: number[] = []
+  for (let turn = 0; turn < turns; turn++) {
+    ours.copied.push(await requestRate(main, given))
+    if (BASELINE) ofBaseline.push(await requestRate(BASELINE, given))
+    ours.frozen.push(await requestRate(main, { ...given, frozen: true }))
+    if (erlang !== undefined) ofErlang.push(await erlang.exchange(given, localRequestsMs))
+  }
+  const load = `local requests, ${given.in_flight} in flight, ${given.bytes} B`
+  return Object.entries(ours).map(([body, rates]) => ({
+    ...rate(`${load}, ${body}`, rates, ofErlang),
+    ...(BASELINE && {
+      baseline: {
+        value: median(ofBaseline),
+        ratio: median(ofBaseline.map((value, turn) => rates[turn]! / value)),
+      },
+    }),
+  }))
+}
+
+/** Requests a second within a node, in a new process of the command `main`. */
+async function requestRate(
+  main: string,
+  { bytes, in_flight, frozen }: ActorsCase,
+): Promise<number> {
+  const load = [`--bytes=${bytes}`, `--in-flight=${in_flight}`, ...(frozen ? ['--frozen'] : [])]
+  const once = ['--nodes=1', `--duration=${localRequestsMs}ms`, '--runs=1', '--output=json']
+  const args = [main, 'bench', 'actors', ...load, ...once]
+  const { stdout } = await promisify(execFile)(process.execPath, args)
+  const { results } = JSON.parse(stdout) as { results: ActorsResult[] }
+  const requests = results.find(({ unit }) => unit === 'requests')
+  if (requests === undefined) throw new Error(`${main} has measured no requests`)
+  return requests.per_second
+}
+
+type Exchange = readonly [part: string, what: string, target: string, ActorsCase]
 
 /** Messages and requests. Each is measured in turns with its limit and with Erlang, because the load of the machine changes. */
 async function exchanges(): Promise<Line[]> {
@@ -228,10 +261,6 @@ async function exchanges(): Promise<Line[]> {
     // V8 keeps up to 64 bytes on its heap, and needs the system's allocator for each larger copy.
     ['local', 'local messages, one way, 16 B', '1 M/s', { nodes: 1, bytes: 16 }],
     ['local', 'local messages, one way, 128 B', '', { nodes: 1, bytes: 128 }],
-    localRequests(250, 16, false),
-    localRequests(250, 16, true),
-    localRequests(1, 128, false),
-    localRequests(1, 128, true),
     ['messages', 'two nodes, one way, 128 B', '80 %', { nodes: 2, bytes: 128 }],
     ['messages', 'two nodes, one way, 1024 B', '80 %', { nodes: 2, bytes: 1024 }],
     [
@@ -252,12 +281,10 @@ async function exchanges(): Promise<Line[]> {
     if (!runs(part)) continue
     const results: CaseResult[] = []
     const ofErlang: number[] = []
-    const ofBaseline: number[] = []
     for (let turn = 0; turn < turns; turn++) {
       const report = await measurePlan({ benchmark: 'actors', cases: [given], durationMs })
       results.push(...report.results)
       if (erlang !== undefined) ofErlang.push(await erlang.exchange(given, durationMs))
-      if (BASELINE && part === 'local-requests') ofBaseline.push(await rateOf(BASELINE, given))
     }
     const limits = results.flatMap(({ bare_nats }) => bare_nats ?? [])
     measured.push({
@@ -267,12 +294,6 @@ async function exchanges(): Promise<Line[]> {
         ofErlang,
       ),
       target,
-      ...(ofBaseline.length > 0 && {
-        baseline: {
-          value: median(ofBaseline),
-          ratio: median(ofBaseline.map((value, turn) => results[turn]!.per_second / value)),
-        },
-      }),
       ...(limits.length > 0 && {
         limit: median(limits.map(({ per_second }) => per_second)),
         ratio: median(limits.map(({ ratio }) => ratio)),
