@@ -156,6 +156,8 @@ channels:
         $ref: "#/components/messages/masterCall.GET_METRICS"
       GET_STATE:
         $ref: "#/components/messages/masterCall.GET_STATE"
+      GET_SUMMARY:
+        $ref: "#/components/messages/masterCall.GET_SUMMARY"
       GET_AGENTS:
         $ref: "#/components/messages/masterCall.GET_AGENTS"
       GET_FRAMEWORKS:
@@ -607,6 +609,8 @@ channels:
         $ref: "#/components/messages/masterCall.GET_METRICS.reply"
       masterCall.GET_STATE.reply:
         $ref: "#/components/messages/masterCall.GET_STATE.reply"
+      masterCall.GET_SUMMARY.reply:
+        $ref: "#/components/messages/masterCall.GET_SUMMARY.reply"
       masterCall.GET_AGENTS.reply:
         $ref: "#/components/messages/masterCall.GET_AGENTS.reply"
       masterCall.GET_FRAMEWORKS.reply:
@@ -1423,6 +1427,19 @@ operations:
         $ref: "#/channels/replies"
       messages:
         - $ref: "#/channels/replies/messages/masterCall.GET_STATE.reply"
+        - $ref: "#/channels/replies/messages/ErrorReply"
+  masterCall.GET_SUMMARY:
+    action: "receive"
+    summary: "The totals of the agents, tasks and resources that GET_STATE lists."
+    channel:
+      $ref: "#/channels/masterCall"
+    messages:
+      - $ref: "#/channels/masterCall/messages/GET_SUMMARY"
+    reply:
+      channel:
+        $ref: "#/channels/replies"
+      messages:
+        - $ref: "#/channels/replies/messages/masterCall.GET_SUMMARY.reply"
         - $ref: "#/channels/replies/messages/ErrorReply"
   masterCall.GET_AGENTS:
     action: "receive"
@@ -5210,6 +5227,79 @@ components:
                 maximum: 9007199254740991
           next_page_token:
             type: "string"
+    masterCall.GET_SUMMARY:
+      name: "GET_SUMMARY"
+      summary: "The totals of the agents, tasks and resources that GET_STATE lists."
+      payload:
+        type: "object"
+        required:
+          - "type"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SUMMARY"
+    masterCall.GET_SUMMARY.reply:
+      name: "GET_SUMMARY reply"
+      summary: "Answers GET_SUMMARY."
+      payload:
+        type: "object"
+        required:
+          - "type"
+          - "get_summary"
+        properties:
+          type:
+            type: "string"
+            const: "GET_SUMMARY"
+          get_summary:
+            type: "object"
+            required:
+              - "agents"
+              - "tasks"
+              - "resources"
+            properties:
+              agents:
+                type: "object"
+                required:
+                  - "active"
+                  - "inactive"
+                  - "recovered"
+                properties:
+                  active:
+                    type: "integer"
+                    minimum: 0
+                    maximum: 4294967295
+                  inactive:
+                    type: "integer"
+                    minimum: 0
+                    maximum: 4294967295
+                  recovered:
+                    type: "integer"
+                    minimum: 0
+                    maximum: 4294967295
+              tasks:
+                type: "object"
+                additionalProperties:
+                  type: "integer"
+                  minimum: 0
+                  maximum: 4294967295
+              resources:
+                type: "array"
+                items:
+                  type: "object"
+                  required:
+                    - "name"
+                    - "total"
+                    - "used"
+                    - "offered"
+                  properties:
+                    name:
+                      type: "string"
+                    total:
+                      type: "number"
+                    used:
+                      type: "number"
+                    offered:
+                      type: "number"
     masterCall.GET_AGENTS:
       name: "GET_AGENTS"
       summary: "The agents and their resources."
@@ -5223,6 +5313,10 @@ components:
             const: "GET_AGENTS"
           named:
             type: "string"
+          reserved:
+            type: "boolean"
+          brief:
+            type: "boolean"
           page_size:
             type: "integer"
             minimum: 1
@@ -5326,6 +5420,8 @@ components:
             type: "string"
           on_agent:
             type: "string"
+          brief:
+            type: "boolean"
           page_size:
             type: "integer"
             minimum: 1
@@ -8879,6 +8975,8 @@ components:
             type: "integer"
             minimum: 0
             maximum: 4294967295
+          notable:
+            type: "boolean"
           page_size:
             type: "integer"
             minimum: 1
@@ -9544,6 +9642,10 @@ components:
       payload:
         type: "object"
         properties:
+          warnings:
+            type: "array"
+            items:
+              $ref: "#/components/schemas/Work.Reason"
           repeatable:
             type: "boolean"
             description: "A change with a request_id may be sent again, and takes effect once."
@@ -9641,6 +9743,10 @@ components:
       payload:
         type: "object"
         properties:
+          warnings:
+            type: "array"
+            items:
+              $ref: "#/components/schemas/Work.Reason"
           repeatable:
             type: "boolean"
             description: "A change with a request_id may be sent again, and takes effect once."
@@ -10738,6 +10844,8 @@ components:
             type: "integer"
             minimum: 0
             maximum: 4294967295
+          notable:
+            type: "boolean"
           page_size:
             type: "integer"
             minimum: 1
@@ -17237,6 +17345,8 @@ components:
         submitted:
           type: "number"
         starts_by:
+          type: "number"
+        preempts_at:
           type: "number"
         reason:
           type: "string"
