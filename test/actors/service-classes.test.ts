@@ -77,4 +77,43 @@ test('an instance preempts the task that has its fixed port, and no other', asyn
   await w.stop()
 })
 
+test('an instance preempts for free ports, and keeps the first while its other victim ends', async () => {
+  const w = await WorkWorld.start({ agents: 1, resources: 'cpus:4;mem:4096;ports:[31000-31002]' })
+  const slowly = { onTerminate: { afterMs: 20_000, exitCode: 0 } }
+  w.world.ports('a1').processes.script(({ args }) => args.at(-1) === 'slow', slowly)
+  const spare = { ...sleeping, class: 'spare' }
+  const services = {
+    old: { ...spare, ports: ['http'] },
+    slow: { ...spare, ports: ['http'], command: 'slow', kill_grace: 30 },
+    quick: { ...spare, ports: ['http'] },
+    portless: spare,
+  }
+  for (const [name, service] of Object.entries(services)) {
+    await w.apply({ service: { [name]: service } })
+    await w.reaches(name, 'running')
+  }
+  await w.apply({ service: { web: { ...sleeping, ports: ['http', 'admin'] } } })
+  await w.reaches('web', 'running', 220_000)
+  const states = await Promise.all(Object.keys(services).map((name) => w.service(name)))
+  assert.equal(
+    states.map(({ running }) => running),
+    [1, 0, 0, 1],
+  )
+  await w.stop()
+})
+
+test('nothing is preempted on an agent that does not offer the fixed port', async () => {
+  const resources = (index: number) => `cpus:1;mem:4096;ports:[${31_000 + index}-${31_000 + index}]`
+  const w = await WorkWorld.start({ agents: 2, resources })
+  for (const [name, host] of Object.entries({ older: 'a1', younger: 'a2' })) {
+    const service = { ...sleeping, cpus: 1, class: 'spare', place: { on: { host } } }
+    await w.apply({ service: { [name]: service } })
+    await w.reaches(name, 'running')
+  }
+  await w.apply({ service: { web: { ...sleeping, cpus: 1, ports: { http: 31_001 } } } })
+  await w.reaches('web', 'running', 200_000)
+  assert.equal([(await w.service('older')).running, (await w.service('younger')).running], [0, 1])
+  await w.stop()
+})
+
 test.run()

@@ -49,7 +49,7 @@ export interface ClusterSurvey {
    * A copy of the books from the time of the survey. The master's figures less this copy are what
    * others use: with 10 cpus allocated on an agent and 6 here, other frameworks use 4.
    */
-  readonly own: Readonly<Record<'byAgent' | 'byTopRole', ReadonlyMap<string, Amounts>>>
+  readonly own: Readonly<Record<'byAgent' | 'byTopRole', ReadonlyMap<string, OwnUse>>>
   readonly weights: ReadonlyMap<string, number>
   /** The limits and the guarantees of the quotas, by top-level role. */
   readonly limits: ReadonlyMap<string, SomeAmounts>
@@ -61,6 +61,8 @@ export interface ClusterSurvey {
   /** All frameworks. Present only if `Surveyor.readsFrameworks` was set. */
   readonly frameworks?: readonly FrameworkState[]
 }
+
+export type OwnUse = Amounts & { readonly ports?: readonly number[] }
 
 export type Surveyed = Result<ClusterSurvey, Failure>
 
@@ -168,7 +170,7 @@ export function idOf({ agent_info }: SurveyedAgent): string {
 type Agents = Pick<
   ClusterSurvey,
   'registered' | 'agents' | 'inactive' | 'awaited' | 'total' | 'storage'
-> & { readonly byAgent: ReadonlyMap<string, Amounts> }
+> & { readonly byAgent: ReadonlyMap<string, OwnUse> }
 
 /** Trims each page as it arrives. The whole answer would take ten times the memory of the survey. */
 function readAgents(
@@ -179,13 +181,15 @@ function readAgents(
 ): void {
   const registered: SurveyedAgent[] = []
   const awaited: AgentInfo[] = []
-  const byAgent = new Map<string, Amounts>()
+  const byAgent = new Map<string, OwnUse>()
   readPages(cx, GetAgents, failed, ({ get_agents: { agents, recovered_agents = [] } }, isLast) => {
     const shared = sharing()
     for (const agent of agents) {
       registered.push(trimmed(agent, shared))
       const own = books.byAgent.get(idOf(agent))
-      if (own !== undefined) byAgent.set(idOf(agent), shared({ ...own.used }))
+      if (own === undefined) continue
+      const ports = [...own.tasks].flatMap(({ task }) => Object.values(task.ports))
+      byAgent.set(idOf(agent), shared({ ...own.used, ports }))
     }
     for (const info of recovered_agents)
       awaited.push({ ...trimmedInfo(info, shared), resources: shared(info.resources ?? []) })

@@ -13,6 +13,7 @@
  * Mesos has reserved for the role. A `Want` is the next task of some waiting work, or its whole
  * gang.
  */
+import { countRanges, inRanges } from '../../../../src/resources/index.ts'
 import {
   AMOUNT_NAMES,
   type Amounts,
@@ -22,10 +23,11 @@ import {
   noAmounts,
 } from '../../../../src/workloads/fit/amounts.ts'
 import type { BookedTask } from '../../core/books.ts'
-import { isEnding } from '../../core/task-records.ts'
+import { isEnding, type TaskRecord } from '../../core/task-records.ts'
 import type { Waiter } from '../waiter.ts'
 import type { Exclusive, Host } from './capacity.ts'
 import type { Reservation, Want } from './model.ts'
+import { portsOf } from './slots.ts'
 
 /** The part of one reservation that lies in one account. */
 export interface ReservedRoom {
@@ -87,6 +89,8 @@ export class Account {
   isClaimed = false
   /** What each waiter holds of the room that is free or coming free. */
   readonly held = new Map<Waiter, Amounts>()
+  /** The held tasks that need ports of the agent. */
+  readonly heldPorts: Want[] = []
   #exclusive: readonly Exclusive[]
   #ending: Amounts | undefined
 
@@ -117,9 +121,29 @@ export class Account {
   }
 
   /** Holds the room of one task, or with -1 gives it up. */
-  hold({ waiter, size }: Want, tasks: 1 | -1): void {
+  hold(want: Want, tasks: 1 | -1): void {
+    const { waiter, size } = want
     const sum = addAmounts(this.held.getOrInsertComputed(waiter, noAmounts), size, tasks)
     if (excessOf(sum, noAmounts()) === undefined) this.held.delete(waiter)
+    if (this.host === undefined || portsOf(want).length === 0) return
+    if (tasks > 0) this.heldPorts.push(want)
+    else this.heldPorts.splice(this.heldPorts.indexOf(want), 1)
+  }
+
+  /**
+   * Number of ports that the want will find when the ending tasks are gone, beside these holds.
+   * -Infinity if no end of a task would give it its fixed port.
+   */
+  portsFor(want: Want, held: readonly Want[], isGone?: (task: TaskRecord) => boolean): number {
+    if (this.host === undefined || portsOf(want).length === 0) return Number.POSITIVE_INFINITY
+    const { ports } = this.host
+    const promised = [...this.taken, ...held].flatMap(portsOf)
+    if (portsOf(want).some((port) => port && (promised.includes(port) || !inRanges(ports, port))))
+      return Number.NEGATIVE_INFINITY
+    const stays = (task: TaskRecord) =>
+      task.state === 'unreachable' || !(isEnding(task) || isGone?.(task))
+    const staying = [...this.tasks].filter(({ task }) => stays(task))
+    return countRanges(ports) - promised.length - countPorts(staying)
   }
 
   /**
@@ -160,6 +184,11 @@ export class Account {
     this.taken.push(want)
     return rest
   }
+}
+
+/** TCP and UDP may share a number. */
+export function countPorts(tasks: readonly BookedTask[]): number {
+  return new Set(tasks.flatMap(({ task }) => Object.values(task.ports))).size
 }
 
 function isFor({ role: owner }: Exclusive, role: string): boolean {

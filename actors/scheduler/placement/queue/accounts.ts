@@ -23,7 +23,6 @@ import {
   totalOf,
 } from '../../../../src/workloads/fit/amounts.ts'
 import { missingInOffer } from '../../../../src/workloads/fit/features.ts'
-import { wantedPorts } from '../../../../src/workloads/network.ts'
 import { topRoleOf } from '../../core/roles.ts'
 import { isEnding, type TaskRecord } from '../../core/task-records.ts'
 import { Account, placesIn, type ReservedRoom } from './account.ts'
@@ -31,6 +30,7 @@ import type { Capacity, Exclusive, Host } from './capacity.ts'
 import type { DecisionInput, Want } from './model.ts'
 import { endsInTime, mayPass, mayUseHeld, type PassingFacts } from './passing.ts'
 import type { Shares } from './shares.ts'
+import { hasFixedPort, portsOf } from './slots.ts'
 
 export class Accounts implements PassingFacts {
   readonly input: DecisionInput
@@ -118,6 +118,8 @@ export class Accounts implements PassingFacts {
       for (const [holder, size] of account.held)
         if (!mayUseHeld(want.waiter, holder)) addAmounts(then, size, -1)
       Object.assign(left, leastOf(left, then))
+      const kept = account.heldPorts.filter(({ waiter }) => !mayUseHeld(want.waiter, waiter))
+      if (kept.length > 0 && account.portsFor(want, kept) < portsOf(want).length) return noAmounts()
     }
     for (const reserved of account.held.has(want.waiter) ? [] : account.reservedRooms) {
       if (mayPass(want, reserved, this)) continue
@@ -165,11 +167,10 @@ export class Accounts implements PassingFacts {
    * that task is being stopped, or `isGone` says that it will be.
    */
   suits(want: Want, { id, agent }: Host, isGone?: (task: TaskRecord) => boolean): boolean {
-    const { constraints, counts, features = [], barred, template } = want.request
+    const { constraints, counts, features = [], barred } = want.request
     if (constraints.broken(agent, counts) ?? barred?.(agent.offer)) return false
     if (missingInOffer(agent.offer, features) !== undefined) return false
-    const hasFixed = wantedPorts(template.ports).some((port) => port > 0)
-    for (const { task } of (hasFixed && this.input.books.byAgent.get(id)?.tasks) || [])
+    for (const { task } of (hasFixedPort(want) && this.input.books.byAgent.get(id)?.tasks) || [])
       if (blocksPort(want, task) && !isGone?.(task)) return false
     return !this.input.isClosed(want.waiter, id)
   }
@@ -278,9 +279,9 @@ export function onlyAgentOf({ request: { binding, agentId } }: Want): string | u
 }
 
 /** Whether the task has a fixed port of the want, and is not being stopped. */
-export function blocksPort({ request }: Want, task: TaskRecord): boolean {
+export function blocksPort(want: Want, task: TaskRecord): boolean {
   const ports = Object.values(task.ports)
-  return !isEnding(task) && wantedPorts(request.template.ports).some((each) => ports.includes(each))
+  return !isEnding(task) && portsOf(want).some((each) => ports.includes(each))
 }
 
 /** Whether the task has the same top-level role as the reserving work. */

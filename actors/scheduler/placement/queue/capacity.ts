@@ -16,7 +16,10 @@ import type { Resource } from '../../../../protocol/v1/index.ts'
 import {
   isPersistentVolume,
   isReserved,
+  portRanges,
+  type RangeList,
   reservationRole,
+  subtractRanges,
   upgrade,
 } from '../../../../src/resources/index.ts'
 import {
@@ -32,7 +35,7 @@ import {
   totalOf,
 } from '../../../../src/workloads/fit/amounts.ts'
 import { topRoleOf } from '../../core/roles.ts'
-import { type ClusterSurvey, idOf, type SurveyedAgent } from '../../core/survey.ts'
+import { type ClusterSurvey, idOf, type OwnUse, type SurveyedAgent } from '../../core/survey.ts'
 import { bindingIdOf } from '../../data/volumes/bindings.ts'
 import { RemainingOffer } from '../fit.ts'
 import { hasGpus, wholeOffer } from '../survey.ts'
@@ -79,12 +82,14 @@ export class Host {
    */
   readonly exclusive: readonly Exclusive[]
   readonly #surveyed: SurveyedAgent
+  readonly #own: Partial<OwnUse>
   #agent: RemainingOffer | undefined
 
   /** @param own what the books had for the agent at the time of the survey */
-  constructor(agent: SurveyedAgent, own: SomeAmounts = {}) {
+  constructor(agent: SurveyedAgent, own: Partial<OwnUse> = {}) {
     const [total, allocated] = [common(agent.total_resources), common(agent.allocated_resources)]
     this.#surveyed = agent
+    this.#own = own
     this.id = idOf(agent)
     this.hasGpus = hasGpus(agent)
     this.foreign = atLeastNothing(addAmounts(amountsIn(allocated), own, -1))
@@ -102,6 +107,13 @@ export class Host {
   get agent(): RemainingOffer {
     this.#agent ??= new RemainingOffer(wholeOffer(this.#surveyed, '*'))
     return this.#agent
+  }
+
+  /** The ports that would be free if all tasks in the books ended. */
+  get ports(): RangeList {
+    const own = (this.#own.ports ?? []).map((port) => ({ begin: port, end: port }))
+    const foreign = subtractRanges(portRanges(this.#surveyed.allocated_resources), own)
+    return subtractRanges(portRanges(this.#surveyed.total_resources), foreign)
   }
 }
 

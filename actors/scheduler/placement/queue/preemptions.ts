@@ -15,7 +15,7 @@ import type { Wait, Waiter } from '../waiter.ts'
 import { type Accounts, onlyAgentOf } from './accounts.ts'
 import { kindOf } from './claims.ts'
 import type { Claim, Decision, Hold, PreemptingState, Prospect, Want } from './model.ts'
-import { excludesSiblings } from './slots.ts'
+import { excludesSiblings, portsOf } from './slots.ts'
 import { Victims } from './victims.ts'
 
 /** How long a waiter waits for free room before it preempts. */
@@ -189,7 +189,7 @@ function prospectOf(want: Want): string {
   const { waiter, request } = want
   const own = request.barred !== undefined || excludesSiblings(want) ? waiter.group.name : ''
   const passing = [waiter.workload.rank, waiter.isLasting, waiter.group.timeLimit]
-  return JSON.stringify([kindOf(want), request.features, passing, own])
+  return JSON.stringify([kindOf(want), request.features, portsOf(want), passing, own])
 }
 
 /** Equal for the tasks of one waiter that can use the same room. */

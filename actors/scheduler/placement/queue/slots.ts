@@ -22,17 +22,16 @@ import type { Want } from './model.ts'
  * @returns the number of tasks on each host. The sum may be less than `most`.
  */
 export function takeSlots(slots: Iterable<Host>, want: Want, most: number): Map<Host, number> {
-  const { template, constraints } = want.request
+  const { constraints } = want.request
   // A single task has no other chosen slot to conflict with.
   const isSpread = most > 1 && Object.keys(want.waiter.group.place.max_per).length > 0
   // The tasks for each value of an attribute. A copy, because the chosen tasks have not started.
   const counts = isSpread ? want.request.counts.copy() : undefined
-  // The port 0 stands for any free port.
-  const hasFixedPort = wantedPorts(template.ports).some((port) => port > 0)
+  const isExclusive = hasFixedPort(want)
   const chosen = new Map<Host, number>()
   let left = most
   for (const host of slots) {
-    if (hasFixedPort && chosen.has(host)) continue
+    if (isExclusive && chosen.has(host)) continue
     if (counts && constraints.broken(host.agent, counts) !== undefined) continue
     counts?.add(placesOf(constraints.attributes, host.agent.offer))
     chosen.set(host, 1 + (chosen.get(host) ?? 0))
@@ -42,9 +41,17 @@ export function takeSlots(slots: Iterable<Host>, want: Want, most: number): Map<
 }
 
 /** Whether a task of the want may rule out a slot for another, by `max_per` or a fixed port. */
-export function excludesSiblings({ waiter, request }: Want): boolean {
-  const hasFixedPort = wantedPorts(request.template.ports).some((port) => port > 0)
-  return hasFixedPort || Object.keys(waiter.group.place.max_per).length > 0
+export function excludesSiblings(want: Want): boolean {
+  return hasFixedPort(want) || Object.keys(want.waiter.group.place.max_per).length > 0
+}
+
+/** The port 0 stands for any free port. */
+export function portsOf({ request }: Want): readonly number[] {
+  return wantedPorts(request.template.ports)
+}
+
+export function hasFixedPort(want: Want): boolean {
+  return portsOf(want).some((port) => port > 0)
 }
 
 export function tasksIn(places: ReadonlyMap<unknown, number>): number {

@@ -20,12 +20,12 @@ import type { BookedTask } from '../../core/books.ts'
 import { isEnding, type TaskRecord } from '../../core/task-records.ts'
 import type { Workload } from '../../core/workload.ts'
 import type { Waiter } from '../waiter.ts'
-import { type Account, lackingIn, placesIn } from './account.ts'
+import { type Account, countPorts, lackingIn, placesIn } from './account.ts'
 import { type Accounts, blocksPort, onlyAgentOf } from './accounts.ts'
 import type { Host } from './capacity.ts'
 import type { Hold, Want } from './model.ts'
 import { mayPass } from './passing.ts'
-import { excludesSiblings, takeSlots, tasksIn } from './slots.ts'
+import { excludesSiblings, portsOf, takeSlots, tasksIn } from './slots.ts'
 
 /** A step compares the victims of this many agents, those with the youngest tasks. */
 const SAMPLE = 500
@@ -62,6 +62,7 @@ export class Victims {
   readonly holds = new Map<Waiter, readonly Hold[]>()
   readonly #accounts: Accounts
   readonly #doomed = new Set<TaskRecord>()
+  readonly #isDoomed = (task: TaskRecord): boolean => this.#doomed.has(task)
   readonly #candidates = new Map<string, Candidates>()
   readonly #freed = new Map<Victim, Map<Account, Amounts>>()
   #running: readonly Victim[] | undefined
@@ -95,7 +96,9 @@ export class Victims {
   isAwaited({ want, agentId }: Hold): boolean {
     return this.#accounts.of(want.role, agentId).some((account) => {
       const free = addAmounts(this.#accounts.freeAfterEnds(want, account), account.ending, -1)
-      return lacking(free, want, 0).length > 0
+      const tasks = account.heldPorts.includes(want) ? [...account.tasks] : []
+      const ending = tasks.filter(({ task }) => isEnding(task) && task.state !== 'unreachable')
+      return lacking(free, want, 0).length > 0 || countPorts(ending) > 0
     })
   }
 
@@ -227,7 +230,12 @@ export class Victims {
       const suited = hosts.filter((host) => this.#accounts.suits(want, host, () => true))
       return victim.tasks.length / Math.max(1, Math.min(needed, [...suited.take(most)].length))
     }
+    const portsEach = account.host ? portsOf(want).length : 0
+    const portsBy = ({ booked }: Victim) =>
+      portsEach && countPorts(booked.filter(({ task }) => task.agent_id === account.host?.id))
+    let ports = account.portsFor(want, account.heldPorts, this.#isDoomed)
     const take = (victim: Victim) => {
+      ports += portsBy(victim)
       victims.add(victim)
       kills += killsOf(victim)
       addAmounts(room, freedBy(victim))
@@ -236,12 +244,15 @@ export class Victims {
       task.agent_id === account.host?.id && blocksPort(want, task)
     for (const each of account.host ? candidates : [])
       if (isOpen(each) && each.tasks.some(hasPort)) take(each)
-    let names = lacking(room, want, least)
+    const lacksPorts = () => ports < least * portsEach
+    const isShort = () => lacking(room, want, least).length > 0 || lacksPorts()
     // A limit may have thousands of candidates, but few sizes. Of each, only the next one competes.
-    const sizeOf = (victim: Victim) => `${Object.values(freedBy(victim))} ${killsOf(victim)}`
-    const open = names.length > 0 ? candidates.filter(isOpen).reverse() : []
+    const sizeOf = (victim: Victim) =>
+      `${Object.values(freedBy(victim))} ${portsBy(victim)} ${killsOf(victim)}`
+    const open = isShort() ? candidates.filter(isOpen).reverse() : []
     const lines = [...Map.groupBy(open, sizeOf).values()]
-    for (; names.length > 0; names = lacking(room, want, least)) {
+    while (isShort()) {
+      const names = lacking(room, want, least)
       const lack = addAmounts(toAmounts(want.size, most), room, -1)
       let best: { line?: Victim[]; gain: number } = { gain: 0 }
       for (const line of lines) {
@@ -249,14 +260,15 @@ export class Victims {
         if (victim === undefined) continue
         const freed = freedBy(victim)
         const part = names.reduce((sum, name) => sum + Math.min(1, freed[name] / lack[name]), 0)
-        const gain = part / killsOf(victim)
+        const portPart = lacksPorts() ? portsBy(victim) / (most * portsEach - ports) : 0
+        const gain = (part + Math.min(1, portPart)) / killsOf(victim)
         const winsTie = rival !== undefined && byValue(victim, rival) < 0
         if (gain > best.gain + (winsTie ? -TOLERANCE : TOLERANCE)) best = { line, gain }
       }
       if (best.line === undefined) break
       take(best.line.pop() as Victim)
     }
-    const places = Math.min(most, placesIn(room, want.size))
+    const places = Math.min(most, placesIn(room, want.size), Math.floor(ports / portsEach))
     return { victims: [...victims].sort(byValue), places, cost: kills / places, most }
   }
 
@@ -277,8 +289,10 @@ export class Victims {
 
   #fits(want: Want, host: Host, room: Amounts): boolean {
     if (placesIn(room, want.size) === 0) return false
-    const suits = this.#accounts.suits(want, host, (task) => this.#doomed.has(task))
-    return suits && this.#allows(want, host)
+    const account = this.#accounts.agent(host)
+    if (account.portsFor(want, account.heldPorts, this.#isDoomed) < portsOf(want).length)
+      return false
+    return this.#accounts.suits(want, host, this.#isDoomed) && this.#allows(want, host)
   }
 
   /** Whether `max_per` and fixed ports allow a task there, beside the waiter's holds. */
