@@ -162,6 +162,72 @@ test('a reason names what is wanted and free on each agent, whichever was offere
   await w.stop()
 })
 
+test('the agents that its place rules out do not hide the one that matters', async () => {
+  const w = await cluster({ agents: 7 })
+  const pinned = { ...idle, ports: { http: 31_000 }, place: { on: { host: 'a7' } } }
+  assert.match(
+    await warningsOf(w, { service: { large: { ...pinned, cpus: 5, mem: 5000 } } }),
+    /wants 5 cpus, and no agent that its place allows has more than 4; wants 5000 MB of mem, /,
+  )
+  await w.apply({ service: { first: pinned } })
+  await w.reaches('first', 'running')
+  await w.apply({ service: { second: pinned } })
+  await w.world.advance(2000)
+  assert.is(
+    (await w.service('second')).reason,
+    'no agent fits now; a7: port 31000 is not free; its place rules out 6 other agents',
+  )
+  await w.stop()
+})
+
+test('work that is pinned to a deactivated agent is told so', async () => {
+  const w = await cluster()
+  const { get_agents } = await w.request('meseta.master.call', { type: 'GET_AGENTS' })
+  const { id, hostname } = get_agents.agents[0].agent_info
+  const call = { type: 'DEACTIVATE_AGENT', deactivate_agent: { agent_id: id } }
+  await w.request('meseta.master.call', call)
+  await w.apply({ service: { web: { ...idle, place: { on: { host: hostname } } } } })
+  await w.world.advance(15_000)
+  assert.match((await w.service('web')).reason, `${hostname}: is drained or deactivated; its place`)
+  await w.stop()
+})
+
+test('max_per is explained without tasks that do not exist', async () => {
+  const w = await cluster()
+  const gang = { command: 'true', count: 3, together: true, place: { max_per: { host: 1 } } }
+  assert.match(await warningsOf(w, { job: { gang } }), /room for 2; max_per allows 1 per host$/)
+  await w.apply({ service: { web: { ...idle, count: 2, place: { max_per: { rack: 1 } } } } })
+  await w.world.advance(2000)
+  assert.match((await w.service('web')).reason, 'a2: has no rack, and such agents together have 1')
+  await w.stop()
+})
+
+test('work with reserved room says what it lacks, and does not blame roles that are absent', async () => {
+  const w = await cluster({ agents: 1 })
+  await w.apply({ job: { long: { command: 'sleep infinity', cpus: 3 } } })
+  await w.call({ type: 'START_JOB', start_job: { name: 'long' } })
+  await w.until(async () => w.running().length === 1)
+  await w.apply({ service: { web: { ...idle, cpus: 2 }, worker: { ...idle, cpus: 4 } } })
+  await w.world.advance(5000)
+  assert.match(
+    (await w.service('web')).reason,
+    /until other tasks end; no agent fits now; a1: lacks cpus \(wants 2, 1 free\)$/,
+  )
+  await w.stop()
+})
+
+test('work beyond the whole limit of its role gets the words of the plan', async () => {
+  const w = await cluster()
+  await setQuota(w, 'lab', 2)
+  await w.apply({ service: { 'lab/web': { ...idle, cpus: 3 } } })
+  await w.world.advance(12_000)
+  assert.is(
+    (await w.service('lab/web')).reason,
+    'fits nowhere: exceeds the quota of the role lab: wants 3 cpus, and the limit is 2 cpus',
+  )
+  await w.stop()
+})
+
 test('an agent that is due for maintenance is named as such', async () => {
   const w = await cluster({ agents: 1 })
   const nanoseconds = (w.world.clock.now() + 600_000) * 1e6

@@ -118,7 +118,8 @@ test('a gang larger than the cluster starts no task, and others get their turn',
   await w.call({ type: 'START_JOB', start_job: { name: 'small' } })
   await w.until(async () => (await last(w, 'small')).state === 'finished', 120_000)
   assert.is((await last(w, 'huge')).tasks.length, 0)
-  const reason = 'fits nowhere: all 9 must run together, and the cluster has room for 8'
+  const reason =
+    'fits nowhere: all 9 must run together, and the cluster has room for 8; each wants 1 cpus'
   assert.is((await last(w, 'huge')).reason, reason)
   await w.stop()
 })

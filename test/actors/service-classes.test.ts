@@ -116,4 +116,36 @@ test('nothing is preempted on an agent that does not offer the fixed port', asyn
   await w.stop()
 })
 
+async function startJob(w: WorkWorld, name: string, more: object): Promise<void> {
+  await w.apply({ job: { [name]: { ...sleeping, cpus: 4, ...more } } })
+  await w.call({ type: 'START_JOB', start_job: { name } })
+  await w.world.advance(3000)
+}
+
+async function entryOf(w: WorkWorld, name: string) {
+  const { queue } = (await w.call({ type: 'GET_QUEUE' })).get_queue
+  return queue.find((each) => each.name === name)
+}
+
+test('the queue names the reserved agent on which work may not preempt', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  await startJob(w, 'lab/low', {})
+  await w.apply({ service: { 'shop/web': { ...sleeping, cpus: 1 } } })
+  await startJob(w, 'lab/urgent', { class: 'preferred' })
+  await w.world.advance(12_000)
+  assert.match((await entryOf(w, 'lab/urgent')).reason, 'may not preempt on a1, which is reserved')
+  await w.stop()
+})
+
+test('the queue promises no start behind a task that is ending', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  w.world.ports('a1').processes.script('/bin/sh', { onTerminate: 'ignore' })
+  await startJob(w, 'slow', { kill_grace: 300 })
+  await w.call({ type: 'STOP_RUN', stop_run: { name: 'slow', run: 1 } })
+  await startJob(w, 'gang', { cpus: 2, count: 2, together: true })
+  const { reasons, starts_by } = await entryOf(w, 'gang')
+  assert.equal([reasons[0].code, starts_by], ['HOLDS_RESOURCES', undefined])
+  await w.stop()
+})
+
 test.run()

@@ -371,7 +371,7 @@ test('a full host is not blamed on a quota that has room, and a guarantee that k
   await setQuota('shop', { limits: mem(1500) })
   assert.is(
     await reason(),
-    'the quota of shop limits it to 1500 MB of mem (wants 2000 MB, 1500 MB free)',
+    'fits nowhere: exceeds the quota of the role shop: wants 2000 MB of mem, and the limit is 1500 MB of mem',
   )
   await w.stop()
 })

@@ -24,12 +24,14 @@ import {
   addAmounts,
   atLeastNothing,
   excessOf,
+  noAmounts,
   type SomeAmounts,
   toAmounts,
 } from '../../../src/workloads/fit/amounts.ts'
-import { SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import {
   idleMetricText,
+  isRuledOut,
   type Metric,
   metricText,
   obstacleText,
@@ -37,9 +39,10 @@ import {
   shortageOf,
   shortageText,
 } from '../../../src/workloads/fit/obstacles.ts'
+import { quotaExcess } from '../../../src/workloads/fit/quota.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import { ownStorage } from '../../../src/workloads/storage.ts'
+import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import { nextTemplateOf, type PendingTask, siblingsOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
@@ -52,7 +55,7 @@ import { barredAgents, storageNeeds, type Tie, tieOf } from '../data/ties.ts'
 import { explainObstacle } from '../data/watch.ts'
 import type { SeesFramework } from './held-offers.ts'
 import { KEPT_AFTER_MS } from './kept-rooms.ts'
-import { capacityOf } from './queue/capacity.ts'
+import { capacityOf, Host } from './queue/capacity.ts'
 import { explainBarrier, explainKeptRoom, explainReservation } from './reserved.ts'
 import type { PlacementState } from './state.ts'
 import { type Question, trialsOf } from './trial.ts'
@@ -102,10 +105,7 @@ export function explainWait(
   const reasons = first ? [first] : explainPlacementFailure(state, group.name, sees)
   const reserved = group.together ? undefined : explainReservation(state, group)
   const kept = explainKeptRoom(state, group) ?? reserved
-  const reword = (text: (message: string) => string) =>
-    reasons.map((each) => (each.code === 'NO_ROOM' ? because('NO_ROOM', text(each.message)) : each))
-  // Room is being made for the group, so the list of what each agent lacks no longer matters.
-  if (kept !== undefined) return [kept, ...reword(() => 'no agent fits now')]
+  if (kept !== undefined) return [kept, ...reasons]
   const wait = state.waits.get(group.name)
   const obstacle = wait && state.decision.entries.get(wait)?.obstacle
   if (first !== undefined || (!state.keptRooms.areAny && obstacle === undefined)) return reasons
@@ -115,7 +115,11 @@ export function explainWait(
     return [...others, keptLimit]
   // The trial has found room, but that room is not for this group.
   if (reasons.length === 0) reasons.push(because('NO_ROOM', 'no agent fits now'))
-  const reworded = reword((message) => `${message} (some resources are kept for a larger task)`)
+  const reworded = reasons.map((each) =>
+    each.code === 'NO_ROOM'
+      ? because('NO_ROOM', `${each.message} (some resources are kept for a larger task)`)
+      : each,
+  )
   if (obstacle === undefined || others.length > 0) return reworded
   return [...reworded, explainBarrier(obstacle.reservation, group.name)]
 }
@@ -174,8 +178,14 @@ function neverFits(state: PlacementState, group: TaskGroup): string | undefined 
     !group.members.some(isUnreachable) &&
     !group.pending[0]?.binding?.used
   if (ofMaster === undefined && !isCertain) return undefined
-  const metric = trialsOf(state)?.metric('idle', questionOf(state, group))
-  return metric === undefined ? ofMaster : idleMetricText(metric)
+  const question = questionOf(state, group)
+  const metric = trialsOf(state)?.metric('idle', question)
+  if (metric !== undefined) return idleMetricText(metric)
+  const { template, count, isSpare } = question
+  if (isSpare || usesStorage(template)) return ofMaster
+  const top = topRoleOf(rolesOfName(state.roles, group.name).main)
+  const limits = state.surveyor.last?.limits.get(top) ?? {}
+  return quotaExcess(top, limits, toAmounts(template, count), noAmounts()) ?? ofMaster
 }
 
 function isUnreachable({ state }: TaskRecord): boolean {
@@ -210,11 +220,37 @@ function lackOfRoom(state: PlacementState, group: TaskGroup): Reason | undefined
   const { template, count } = questionOf(state, group)
   const top = topRoleOf(rolesOfName(state.roles, group.name).main)
   const wanted = toAmounts(launchAmounts(template), count)
-  const lack = metric ? metricText(metric) : keptForGuarantees(state, survey, top, wanted)
+  const lack = metric
+    ? metricText(withInactive(state, survey, group, metric))
+    : keptForGuarantees(state, survey, top, wanted)
   if (lack === undefined) return undefined
   const avoids = wait?.avoidsHost ? 'it avoids a host where tasks have failed; ' : ''
   const cause = shortageByGuarantees(survey, top, wanted)
   return because('NO_ROOM', `no agent fits now; ${avoids}${lack}${cause ? ` (${cause})` : ''}`)
+}
+
+/** If `place` rules out all active agents, adds the inactive ones that it allows. */
+function withInactive(
+  state: PlacementState,
+  survey: ClusterSurvey,
+  { place }: TaskGroup,
+  metric: Metric,
+): Metric {
+  if (survey.inactive.size === 0 || !metric.hosts.every(isRuledOut)) return metric
+  const constraints = new Constraints(place, state.master.region)
+  const inactive = survey.registered
+    .filter(
+      (each) => !each.active && !constraints.broken(new Host(each).agent, new SpreadCounts([])),
+    )
+    .map(({ agent_info, deactivated }) => {
+      const reason = deactivated ? 'is drained or deactivated' : 'is not connected'
+      return {
+        host: agent_info.hostname,
+        obstacle: { kind: 'barred', reason } as const,
+        isBusy: false,
+      }
+    })
+  return { ...metric, hosts: [...inactive, ...metric.hosts] }
 }
 
 /**

@@ -117,12 +117,12 @@ export interface KeptRoom {
  */
 export function explainRooms(
   rooms: readonly KeptRoom[],
-  isPreempting: boolean,
+  advisesPreemption: boolean,
 ): Reason | undefined {
   if (rooms[0] === undefined) return undefined
   const listed = rooms.slice(0, LISTED_MAX).map(roomText)
   if (rooms.length > LISTED_MAX) listed.push(`${rooms.length - LISTED_MAX} more`)
-  const advice = isPreempting ? '' : ' (preemption would be faster if they are of other roles)'
+  const advice = advisesPreemption ? ' (preemption would be faster if they are of other roles)' : ''
   const message = `room is being kept for it on ${listed.join(', ')} until other tasks end${advice}`
   return because('HOLDS_RESOURCES', message, { host: rooms[0].hostname })
 }

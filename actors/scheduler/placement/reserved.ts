@@ -13,6 +13,7 @@ import type { Reason } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
+import type { BookedTask } from '../core/books.ts'
 import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
@@ -30,7 +31,7 @@ import type { Wait } from './waiter.ts'
  * because the quota explains that wait.
  */
 export function explainReservation(state: PlacementState, group: TaskGroup): Reason | undefined {
-  const { waits, decision, surveyor, master } = state
+  const { waits, decision, surveyor } = state
   const wait = waits.get(group.name)
   const reservation = wait && reservationOf(decision, wait)
   if (reservation === undefined || surveyor.last === undefined) return undefined
@@ -47,7 +48,19 @@ export function explainReservation(state: PlacementState, group: TaskGroup): Rea
     const hostname = byId.get(id)?.agent.offer.hostname
     return hostname === undefined ? [] : { agentId: id, hostname, missing: missing.get(id) ?? {} }
   })
-  return explainRooms(rooms, master.isPreempting === true)
+  return explainRooms(rooms, couldMastersHelp(state, group, rooms))
+}
+
+/** Whether the masters do not preempt, although other roles may run in these rooms. */
+function couldMastersHelp(state: PlacementState, group: TaskGroup, rooms: readonly KeptRoom[]) {
+  const { master, surveyor, books } = state
+  if (master.isPreempting || surveyor.last === undefined) return !master.isPreempting
+  const { byId } = capacityOf(surveyor.last)
+  const isOther = (each: BookedTask) => !isOfRole(each, group)
+  return rooms.some(
+    ({ agentId }) =>
+      byId.get(agentId)?.foreign.cpus || books.byAgent.get(agentId)?.tasks.values().some(isOther),
+  )
 }
 
 /**
@@ -55,15 +68,37 @@ export function explainReservation(state: PlacementState, group: TaskGroup): Rea
  * epoch, or for one that waits for its victims. Undefined for any other group.
  */
 export function explainPreemption(
-  { decision, cx }: PlacementState,
+  state: PlacementState,
   wait: Wait,
 ): { readonly reason: Reason; readonly at?: number } | undefined {
+  const { decision, cx } = state
   const { holds = [], isPossible = false, dueMs = 0 } = decision.preemptions.get(wait) ?? {}
   if (holds.length > 0)
     return { reason: because('PREEMPTS', 'has preempted a lower class, and waits for its room') }
-  if (!isPossible) return undefined
+  if (!isPossible) return explainSpared(state, wait)
   const at = Math.round((cx.now() + dueMs - cx.monotonic()) / 1000)
   return { reason: because('PREEMPTS', 'will preempt a lower class unless room comes free'), at }
+}
+
+/** Undefined unless a reservation keeps the group from a suitable agent with a lower class of its role. */
+function explainSpared(state: PlacementState, wait: Wait): { readonly reason: Reason } | undefined {
+  const { decision, books, workloads, surveyor } = state
+  const { group } = wait
+  if (!decision.preemptions.has(wait) || surveyor.last === undefined) return undefined
+  const rank = workloads.get(group.record)?.rank ?? 0
+  const isLower = (each: BookedTask) => each.workload.rank < rank && isOfRole(each, group)
+  const { byId } = capacityOf(surveyor.last)
+  const agentId = (decision.entries.get(wait)?.barriers ?? [])
+    .flatMap(({ places }) => [...places.keys()])
+    .find((id) => books.byAgent.get(id)?.tasks.values().some(isLower) && suits(state, group, id))
+  const host = agentId && byId.get(agentId)?.agent.offer.hostname
+  if (!host) return undefined
+  const message = `may not preempt on ${host}, which is reserved for other work`
+  return { reason: because('QUEUED_BEHIND', message) }
+}
+
+function isOfRole({ workload }: BookedTask, group: TaskGroup): boolean {
+  return roleOfName(workload.document.name) === roleOfName(group.name)
 }
 
 /**
@@ -88,7 +123,7 @@ export function explainBarrier({ want, startMs }: Reservation, name: string): Re
  * wait and one room is kept, only the first job gets this reason.
  */
 export function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason | undefined {
-  const { waits, decision, master } = state
+  const { waits, decision } = state
   const wait = waits.get(group.name)
   let rooms = wait === undefined ? [] : keptRoomsFor(state, group)
   const position = (wait && decision.entries.get(wait)?.position) ?? 0
@@ -98,7 +133,7 @@ export function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason
     rooms = rooms.filter(({ agentId }) => !taken.some((each) => each.agentId === agentId))
     if (rooms.length === 0) break
   }
-  return explainRooms(rooms, master.isPreempting === true)
+  return explainRooms(rooms, couldMastersHelp(state, group, rooms))
 }
 
 /**
@@ -106,20 +141,21 @@ export function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason
  * data and its rules allow.
  */
 function keptRoomsFor(state: PlacementState, group: TaskGroup): KeptRoom[] {
-  const [task] = group.pending
-  if (task === undefined) return []
+  if (group.pending.length === 0) return []
   const { main, storage } = rolesOfName(state.roles, group.name)
   const rooms = state.keptRooms.like(group, usesStorage(nextTemplateOf(group)) ? storage : main)
-  if (rooms.length === 0) return rooms
+  return rooms.filter(({ agentId }) => suits(state, group, agentId))
+}
+
+function suits(state: PlacementState, group: TaskGroup, agentId: string): boolean {
+  const [task] = group.pending
+  if (task === undefined) return false
   const only = task.binding?.used
     ? task.binding.agent_id
     : tieOf(state.data, group, task)?.host?.agent_id
   const constraints = new Constraints(group.place, state.master.region)
   const hosts = state.surveyor.last && capacityOf(state.surveyor.last).byId
-  return rooms.filter(({ agentId }) => {
-    const { agent } = hosts?.get(agentId) ?? {}
-    return (
-      (only ?? agentId) === agentId && !(agent && constraints.broken(agent, new SpreadCounts([])))
-    )
-  })
+  const { agent } = hosts?.get(agentId) ?? {}
+  if ((only ?? agentId) !== agentId) return false
+  return !(agent && constraints.broken(agent, new SpreadCounts([])))
 }

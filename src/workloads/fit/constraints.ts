@@ -117,9 +117,11 @@ export class Constraints {
       const value = candidate.valueOf(name)
       if (value !== undefined && matches(value)) return { kind: 'excluded', name }
     }
-    for (const [name, most] of this.#maxPer)
-      if (counts.withEnding(name, candidate.valueOf(name) ?? '') >= most)
-        return { kind: 'max_per', name, most }
+    for (const [name, most] of this.#maxPer) {
+      const value = candidate.valueOf(name)
+      if (counts.withEnding(name, value ?? '') >= most)
+        return { kind: 'max_per', name, most, value }
+    }
     return undefined
   }
 }

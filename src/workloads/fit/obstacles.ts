@@ -32,7 +32,12 @@ export type Obstacle =
       readonly value: string | undefined
     }
   | { readonly kind: 'excluded'; readonly name: string }
-  | { readonly kind: 'max_per'; readonly name: string; readonly most: number }
+  | {
+      readonly kind: 'max_per'
+      readonly name: string
+      readonly most: number
+      readonly value: string | undefined
+    }
   | { readonly kind: 'other_host' }
   /** Another part keeps the task off the agent for now, and gives its own reason. */
   | { readonly kind: 'barred'; readonly reason: string }
@@ -122,8 +127,12 @@ export function obstacleText(obstacle: Obstacle): string {
     }
     case 'excluded':
       return `${obstacle.name} is excluded`
-    case 'max_per':
-      return `already has ${obstacle.most} of them, limited by ${obstacle.name}`
+    case 'max_per': {
+      const { name, most, value } = obstacle
+      const limit = `${most} of them, limited by ${name}`
+      if (value === undefined) return `has no ${name}, and such agents together have ${limit}`
+      return `${name === 'host' ? '' : `its ${name} ${value} `}already has ${limit}`
+    }
     case 'other_host':
       return 'is another host'
     case 'barred':
@@ -163,13 +172,28 @@ function isSize(name: string): boolean {
 
 /** With 7 hosts, the obstacles of the first 5 and "2 more". */
 export function metricText({ wanted, placed, hosts }: Metric): string {
+  const listed = relevantOf(hosts, placed)
+  const others = hosts.length - listed.length
   return [
-    ...(placed > 0
-      ? [`all ${wanted} must run together, and the cluster has room for ${placed}`]
-      : []),
-    ...hosts.slice(0, LISTED_MAX).map(({ host, obstacle }) => `${host}: ${obstacleText(obstacle)}`),
-    ...(hosts.length > LISTED_MAX ? [`${hosts.length - LISTED_MAX} more`] : []),
-  ].join('; ')
+    placed > 0 && `all ${wanted} must run together, and the cluster has room for ${placed}`,
+    ...listed
+      .slice(0, LISTED_MAX)
+      .map(({ host, obstacle }) => `${host}: ${obstacleText(obstacle)}`),
+    listed.length > LISTED_MAX && `${listed.length - LISTED_MAX} more`,
+    others > 0 && `its place rules out ${others} other agent${others === 1 ? '' : 's'}`,
+  ]
+    .filter(Boolean)
+    .join('; ')
+}
+
+/** The agents that `place` rules out would hide the few that matter, unless there are no others. */
+function relevantOf(hosts: readonly HostObstacle[], placed: number): readonly HostObstacle[] {
+  const allowed = hosts.filter((each) => !isRuledOut(each))
+  return allowed.length > 0 || placed > 0 ? allowed : hosts
+}
+
+export function isRuledOut({ obstacle: { kind } }: HostObstacle): boolean {
+  return kind === 'attribute' || kind === 'excluded' || kind === 'region'
 }
 
 /** For a metric of idle agents. One cause that rules out all of them stands in place of the list. */
@@ -181,12 +205,16 @@ export function idleMetricText(metric: Metric): string {
 const idleTexts = new WeakMap<Metric, string>()
 
 function summarize(metric: Metric): string {
-  const all = metric.hosts.map(({ obstacle }) => obstacle)
+  const all = relevantOf(metric.hosts, metric.placed).map(({ obstacle }) => obstacle)
+  const agent = all.length < metric.hosts.length ? 'agent that its place allows' : 'agent'
   const [first] = all
   if (first === undefined) return metricText(metric)
-  // That a gang has filled an agent goes without saying.
-  if (metric.placed > 0)
-    return metricText({ ...metric, hosts: metric.hosts.filter(({ isBusy }) => !isBusy) })
+  if (metric.placed > 0) {
+    const hosts = metric.hosts.filter((each) => gangLimitsOn(each).length === 0)
+    return [metricText({ ...metric, hosts }), ...new Set(metric.hosts.flatMap(gangLimitsOn))].join(
+      '; ',
+    )
+  }
   if (
     first.kind === 'attribute' &&
     all.every((each) => each.kind === 'attribute' && each.name === first.name)
@@ -196,12 +224,21 @@ function summarize(metric: Metric): string {
     first.kind === 'port' &&
     all.every((each) => each.kind === 'port' && each.port === first.port)
   )
-    return `wants port ${first.port}, which no agent offers; see --resources in "meseta start agent --help"`
+    return `wants port ${first.port}, which no ${agent} offers; see --resources in "meseta start agent --help"`
   const shortages = all.flatMap((each) => (each.kind === 'amounts' ? each.shortages : []))
   const scarce = Map.groupBy(shortages, ({ name }) => name)
     .values()
-    .find(({ length }) => length === all.length)
-  if (scarce === undefined) return metricText(metric)
-  const { name, wanted, free } = scarce.reduce((a, b) => (b.free > a.free ? b : a))
-  return `wants ${quantityText(name, wanted)}, and no agent has more than ${numberText(name, free)}`
+    .filter(({ length }) => length === all.length)
+  const texts = scarce.map((each) => {
+    const { name, wanted, free } = each.reduce((a, b) => (b.free > a.free ? b : a))
+    return `wants ${quantityText(name, wanted)}, and no ${agent} has more than ${numberText(name, free)}`
+  })
+  return [...texts].join('; ') || metricText(metric)
+}
+
+/** Why an idle agent takes no further task of a gang. Empty if the gang has not filled it. */
+function gangLimitsOn({ obstacle, isBusy }: HostObstacle): string[] {
+  if (obstacle.kind === 'max_per') return [`max_per allows ${obstacle.most} per ${obstacle.name}`]
+  if (obstacle.kind !== 'amounts' || !isBusy) return []
+  return obstacle.shortages.map(({ name, wanted }) => `each wants ${quantityText(name, wanted)}`)
 }

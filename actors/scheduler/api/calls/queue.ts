@@ -52,7 +52,8 @@ function queueOf(
     (waiter, index): QueueEntry[] => {
       const { group, workload, wait } = waiter
       if (!isSeen(workload)) return []
-      const startMs = promisedStartMs(state.decision, wait)
+      // The queue expects an ending task to end at any moment, which is no time to promise.
+      const startMs = promisedStartMs(state.decision, wait) ?? 0
       const preemption = explainPreemption(state, wait)
       const known = explainWait(state, group, frameworksSeenBy(caller))
       const reasons =
@@ -63,7 +64,7 @@ function queueOf(
         waiting: group.waiting ?? group.pending.length,
         running: group.members.filter((task) => task.state !== 'unreachable').length,
         ...(group.together && { together: true }),
-        ...(startMs !== undefined && { starts_by: startMs / 1000 }),
+        ...(startMs > state.cx.now() && { starts_by: startMs / 1000 }),
         ...defined({ preempts_at: preemption?.at }),
         ...why([maybe('PREEMPTED', group.preempted), ...reasons, preemption?.reason]),
       }
