@@ -45,7 +45,7 @@ test('a plan names what no agent has, even if it were idle', async () => {
   assert.match(await lack({ net: 'none' }), /^a1: does not support separate networks: \w/)
   assert.is(
     await lack({ cpus: 4, mem: 4096 }),
-    'a1: lacks mem (wants 4096 MB, 1024 MB free); a2: lacks cpus (wants 4, 1 free)',
+    'a1: lacks mem (wants 4096 MB, has 1024 MB); a2: lacks cpus (wants 4, has 1)',
   )
   const gang = { command: 'true', cpus: 1, count: 6 }
   assert.is(await warningsOf(w, { job: { gang } }), '')

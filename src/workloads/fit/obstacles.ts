@@ -171,14 +171,12 @@ function isSize(name: string): boolean {
 }
 
 /** With 7 hosts, the obstacles of the first 5 and "2 more". */
-export function metricText({ wanted, placed, hosts }: Metric): string {
+export function metricText({ wanted, placed, hosts }: Metric, textOf = obstacleText): string {
   const listed = relevantOf(hosts, placed)
   const others = hosts.length - listed.length
   return [
     placed > 0 && `all ${wanted} must run together, and the cluster has room for ${placed}`,
-    ...listed
-      .slice(0, LISTED_MAX)
-      .map(({ host, obstacle }) => `${host}: ${obstacleText(obstacle)}`),
+    ...listed.slice(0, LISTED_MAX).map(({ host, obstacle }) => `${host}: ${textOf(obstacle)}`),
     listed.length > LISTED_MAX && `${listed.length - LISTED_MAX} more`,
     others > 0 && `its place rules out ${others} other agent${others === 1 ? '' : 's'}`,
   ]
@@ -211,9 +209,10 @@ function summarize(metric: Metric): string {
   if (first === undefined) return metricText(metric)
   if (metric.placed > 0) {
     const hosts = metric.hosts.filter((each) => gangLimitsOn(each).length === 0)
-    return [metricText({ ...metric, hosts }), ...new Set(metric.hosts.flatMap(gangLimitsOn))].join(
-      '; ',
-    )
+    return [
+      metricText({ ...metric, hosts }, idleText),
+      ...new Set(metric.hosts.flatMap(gangLimitsOn)),
+    ].join('; ')
   }
   if (
     first.kind === 'attribute' &&
@@ -233,7 +232,17 @@ function summarize(metric: Metric): string {
     const { name, wanted, free } = each.reduce((a, b) => (b.free > a.free ? b : a))
     return `wants ${quantityText(name, wanted)}, and no ${agent} has more than ${numberText(name, free)}`
   })
-  return [...texts].join('; ') || metricText(metric)
+  return [...texts].join('; ') || metricText(metric, idleText)
+}
+
+/** What an idle agent has free is its size, and may well be in use now. */
+function idleText(obstacle: Obstacle): string {
+  if (obstacle.kind !== 'amounts') return obstacleText(obstacle)
+  const texts = obstacle.shortages.map(
+    ({ name, wanted, free }) =>
+      `${name} (wants ${numberText(name, wanted)}, has ${numberText(name, free)})`,
+  )
+  return `lacks ${texts.join(', ')}`
 }
 
 /** Why an idle agent takes no further task of a gang. Empty if the gang has not filled it. */
