@@ -72,7 +72,8 @@ test('an instance preempts the task that has its fixed port, and no other', asyn
   await w.apply({ service: { holder: { ...spare, ports } } })
   await w.reaches('holder', 'running')
   await w.apply({ service: { younger: spare, web: { ...sleeping, cpus: 1, ports } } })
-  await w.reaches('web', 'running', 200_000)
+  await w.world.advance(180_000)
+  await w.reaches('web', 'running', 40_000)
   assert.equal([(await w.service('holder')).running, (await w.service('younger')).running], [0, 1])
   await w.stop()
 })
@@ -93,7 +94,8 @@ test('an instance preempts for free ports, and keeps the first while its other v
     await w.reaches(name, 'running')
   }
   await w.apply({ service: { web: { ...sleeping, ports: ['http', 'admin'] } } })
-  await w.reaches('web', 'running', 220_000)
+  await w.world.advance(180_000)
+  await w.reaches('web', 'running', 40_000)
   const states = await Promise.all(Object.keys(services).map((name) => w.service(name)))
   assert.equal(
     states.map(({ running }) => running),
@@ -111,7 +113,8 @@ test('nothing is preempted on an agent that does not offer the fixed port', asyn
     await w.reaches(name, 'running')
   }
   await w.apply({ service: { web: { ...sleeping, cpus: 1, ports: { http: 31_001 } } } })
-  await w.reaches('web', 'running', 200_000)
+  await w.world.advance(180_000)
+  await w.reaches('web', 'running', 40_000)
   assert.equal([(await w.service('older')).running, (await w.service('younger')).running], [0, 1])
   await w.stop()
 })
