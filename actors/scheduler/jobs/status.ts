@@ -113,11 +113,7 @@ export class RunDescriber {
     if (!isActive(run)) return []
     if (run.members.length > 0) return unreachableReasons(run.members)
     if (run.after !== undefined) return dependencyReasons(run.after)
-    if (isQueued(run)) {
-      const reasons = this.#queueReasons.get(job) ?? queueReasons(job)
-      this.#queueReasons.set(job, reasons)
-      return reasons
-    }
+    if (isQueued(run)) return this.#queueReasons.getOrInsertComputed(job, queueReasons)
     const name = groupName(job, run)
     const wait = this.#state.waits.get(name)
     if (wait === undefined || wait.lack !== undefined)

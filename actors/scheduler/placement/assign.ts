@@ -299,10 +299,8 @@ export class Assignment implements Placer {
   }
 
   #progressOf(waiter: Waiter): GroupProgress {
-    const progress =
-      this.#progress.get(waiter) ?? new GroupProgress(this.#state, waiter, this.#firstHosts)
-    this.#progress.set(waiter, progress)
-    return progress
+    const begin = () => new GroupProgress(this.#state, waiter, this.#firstHosts)
+    return this.#progress.getOrInsertComputed(waiter, begin)
   }
 }
 

@@ -274,13 +274,12 @@ function needsOf(state: PlacementState, waiter: Waiter): Need[] {
     const home = task.binding?.used ? task.binding : undefined
     const { version, agentId = home?.agent_id ?? tie?.host?.agent_id } = task
     const key = `${version} ${agentId} ${home?.id}`
-    const need = kinds.get(key) ?? {
+    const need = kinds.getOrInsertComputed(key, () => ({
       ...needWithStorage(state, group, group.template(version), home),
       ...common,
       ...(agentId !== undefined && { agentId }),
       count: 0,
-    }
-    kinds.set(key, need)
+    }))
     need.count++
   }
   return [...kinds.values()].filter(({ role = '' }) => roles.has(role))
@@ -344,9 +343,9 @@ function excludedFor(group: TaskGroup, hosts: readonly string[]): Record<string,
     const full = [...new Set(members.map(({ places }) => places[name] ?? ''))]
       .filter((value) => counts.withEnding(name, value) >= most)
       .map(literalPattern)
-    excluded.set(name, [...(excluded.get(name) ?? []), ...full])
+    excluded.getOrInsert(name, []).push(...full)
   }
-  if (hosts.length > 0) excluded.set('host', [...(excluded.get('host') ?? []), ...hosts])
+  if (hosts.length > 0) excluded.getOrInsert('host', []).push(...hosts)
   return Object.fromEntries(excluded)
 }
 

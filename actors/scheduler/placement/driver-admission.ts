@@ -46,7 +46,7 @@ import { nextTemplateOf } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { rolesOfName, topRoleOf } from '../core/roles.ts'
 import { scheduleEvaluation, VACATE_MS } from '../core/state.ts'
-import { type ClusterSurvey, FRESH_MS } from '../core/survey.ts'
+import { type ClusterSurvey, FRESH_MS, idOf } from '../core/survey.ts'
 import { Shares } from './queue/shares.ts'
 import type { PlacementState } from './state.ts'
 import { parentTaskOf, usableBy } from './survey.ts'
@@ -195,9 +195,7 @@ export class DriverAdmission {
   verdictOn(waiter: Waiter): DriverVerdict | undefined {
     const [driver, survey] = [driverOf(waiter), this.#state.surveyor.last]
     if (driver === undefined || survey === undefined) return undefined
-    const verdict = this.#verdicts.get(kindOf(driver)) ?? this.#judge(driver, survey)
-    this.#verdicts.set(kindOf(driver), verdict)
-    return verdict
+    return this.#verdicts.getOrInsertComputed(kindOf(driver), () => this.#judge(driver, survey))
   }
 
   #judge(driver: Driver, survey: ClusterSurvey): DriverVerdict {
@@ -269,17 +267,13 @@ export class DriverAdmission {
    */
   #taskOf({ size, place }: Driver, survey: ClusterSurvey): TaskSet {
     const { cx, master, maintenance } = this.#state
-    const key = JSON.stringify(place)
-    let agents = this.#agents.get(key)
-    if (agents === undefined) {
+    const agents = this.#agents.getOrInsertComputed(JSON.stringify(place), () => {
       const [constraints, counts] = [new Constraints(place, master.region), new SpreadCounts([])]
       const ids = survey.agents
-        .map((agent) => wholeAgent(agent, '*'))
-        .filter((each) => constraints.broken(each, counts) === undefined)
-        .map(({ offer }) => offer.agent_id.value)
-      agents = new Set(ids.filter((id) => (maintenance.get(id) ?? Infinity) - cx.now() > VACATE_MS))
-      this.#agents.set(key, agents)
-    }
+        .filter((agent) => constraints.broken(wholeAgent(agent, '*'), counts) === undefined)
+        .map(idOf)
+      return new Set(ids.filter((id) => (maintenance.get(id) ?? Infinity) - cx.now() > VACATE_MS))
+    })
     return { size, count: 1, agents }
   }
 
@@ -300,7 +294,7 @@ export class DriverAdmission {
     const taken = new Map<string, Amounts>()
     const left = totalOf(free.values())
     const note = (user: string, size: Amounts) =>
-      taken.set(topRoleOf(user), addAmounts(taken.get(topRoleOf(user)) ?? noAmounts(), size))
+      addAmounts(taken.getOrInsertComputed(topRoleOf(user), noAmounts), size)
     for (const { framework_info: info, allocated_resources } of frameworks) {
       const parent = tasks.get(parentTaskOf(info) ?? '')
       const hasExecutors = parent && executorsOf(parent.workload.templateOf(parent.task))

@@ -101,12 +101,11 @@ export class FreeAgents {
   }
 
   #freeFor(role: string): OfferPool {
-    const known = this.#free.get(role)
-    if (known !== undefined) return known
-    const pool = new OfferPool(unusedAgents(this.#state, role))
-    for (const [request, placed] of this.#launches) occupy(pool, request, placed)
-    this.#free.set(role, pool)
-    return pool
+    return this.#free.getOrInsertComputed(role, () => {
+      const pool = new OfferPool(unusedAgents(this.#state, role))
+      for (const [request, placed] of this.#launches) occupy(pool, request, placed)
+      return pool
+    })
   }
 }
 

@@ -233,10 +233,9 @@ export class GroupProgress {
   awaitsOtherHost(task: PendingTask, avoided: readonly string[]): boolean {
     const untilMs = avoided.length > 0 ? this.#waiter.group.avoidsUntilMs?.(task) : undefined
     if (untilMs === undefined || untilMs <= this.#state.cx.now()) return false
-    const key = avoided.join()
-    if (!this.#hasOthers.has(key))
-      this.#hasOthers.set(key, this.#fitsWithout(new Set([...avoided, ...(this.#barred ?? [])])))
-    return this.#hasOthers.get(key) === true
+    return this.#hasOthers.getOrInsertComputed(avoided.join(), () =>
+      this.#fitsWithout(new Set([...avoided, ...(this.#barred ?? [])])),
+    )
   }
 
   /**
@@ -251,7 +250,7 @@ export class GroupProgress {
     const others = (surveyor.last?.agents ?? [])
       .filter((agent) => !agentIds.has(idOf(agent)) && !maintenance.has(idOf(agent)))
       .map((agent) => wholeAgent(agent, role))
-    return Array.isArray(placeAll(this.trial(), others))
+    return placeAll(this.trial(), others) !== undefined
   }
 }
 

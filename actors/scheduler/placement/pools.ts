@@ -47,14 +47,11 @@ export class Pools {
     const roles = this.#rolesFor(waiter.group, pendingTask)
     const isGlobal = pendingTask?.agentId !== undefined
     const key = [isGlobal, waiter.isLasting, ...roles].join(' ')
-    const known = this.#pools.get(key)
-    if (known !== undefined) return known
-    const pool = new OfferPool(
-      waiter.isLasting ? this.#offersFor(pendingTask) : this.#fullestFirst(),
-      ({ offer }) => roles.includes(this.#roleOf(offer)),
-    )
-    this.#pools.set(key, pool)
-    return pool
+    return this.#pools.getOrInsertComputed(key, () => {
+      const vacated = isGlobal ? this.#vacated : []
+      const offers = waiter.isLasting ? [...this.#candidates, ...vacated] : this.#fullestFirst()
+      return new OfferPool(offers, ({ offer }) => roles.includes(this.#roleOf(offer)))
+    })
   }
 
   /** Places a task on an offer, and tells all pools, because one offer may be in several. */
@@ -72,11 +69,6 @@ export class Pools {
       .sort((a, b) => a.cpus - b.cpus)
       .map(({ candidate }) => candidate)
     return this.#byFreeCpus
-  }
-
-  #offersFor(pendingTask: PendingTask | undefined): readonly RemainingOffer[] {
-    const isGlobal = pendingTask?.agentId !== undefined
-    return isGlobal ? [...this.#candidates, ...this.#vacated] : this.#candidates
   }
 
   #roleOf({ allocation_info }: Offer): string {

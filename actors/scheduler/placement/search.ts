@@ -51,11 +51,9 @@ export class OfferPool {
 
   /** The offers, in one list for each value of the attribute. */
   by(attribute: string): readonly Offers[] {
-    const lists = this.#byAttribute.get(attribute) ?? [
+    return this.#byAttribute.getOrInsertComputed(attribute, () => [
       ...Map.groupBy(this.offers, (each) => each.valueOf(attribute) ?? '').values(),
-    ]
-    this.#byAttribute.set(attribute, lists)
-    return lists
+    ])
   }
 
   onAgent(agentId: string): OfferPool {
@@ -217,8 +215,10 @@ export function placeAll(
   const searches = new Map<PlacementRequest['template'], OfferSearch>()
   const all: Placement[] = []
   for (const request of requests) {
-    const search = searches.get(request.template) ?? new OfferSearch(pool, request)
-    searches.set(request.template, search)
+    const search = searches.getOrInsertComputed(
+      request.template,
+      () => new OfferSearch(pool, request),
+    )
     const best = search.best()
     if (best === undefined) return undefined
     all.push(placeOn(best, request, [pool]))

@@ -42,9 +42,8 @@ export class EntityTotals {
     const known =
       this.#reports.get(task) ?? (report.started_ms < this.#sinceMs ? report : undefined)
     const last = known?.started_ms === report.started_ms ? known : undefined
-    const totals = this.#totals.get(workload) ?? { types: new Map(), elections: 0 }
+    const totals = this.#totals.getOrInsert(workload, { types: new Map(), elections: 0 })
     this.#reports.set(task, report)
-    this.#totals.set(workload, totals)
     totals.elections += growth(report.elections, last?.elections)
     for (const next of report.types) {
       const total = totals.types.get(next.type)

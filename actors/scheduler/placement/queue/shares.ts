@@ -143,8 +143,7 @@ export class Shares {
     const role = rolesOfName(this.#facts.roles, workload.document.name).main
     const keys = [...levelsOf(role), ownerKey(role, workload), workload]
     for (const key of keys) {
-      const used = addAmounts(this.#used.get(key) ?? noAmounts(), amounts, tasks)
-      this.#used.set(key, used)
+      addAmounts(this.#used.getOrInsertComputed(key, noAmounts), amounts, tasks)
       this.#shares.delete(key)
     }
     return keys
