@@ -49,8 +49,7 @@ import { scheduleEvaluation, VACATE_MS } from '../core/state.ts'
 import { type ClusterSurvey, FRESH_MS, idOf } from '../core/survey.ts'
 import { Shares } from './queue/shares.ts'
 import type { PlacementState } from './state.ts'
-import { parentTaskOf, usableBy } from './survey.ts'
-import { wholeAgent } from './surveyed-agents.ts'
+import { parentTaskOf, usableBy, wholeAgent } from './survey.ts'
 import type { Waiter } from './waiter.ts'
 
 /** A survey of up to 100 agents costs little, so it is repeated every 2 s while a driver waits. */

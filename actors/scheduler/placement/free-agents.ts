@@ -16,7 +16,7 @@ import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { Placement, PlacementRequest, RemainingOffer } from './fit.ts'
 import { OfferPool, placeOn, SpreadWalk, siblingsOn } from './search.ts'
 import type { PlacementState } from './state.ts'
-import { unusedAgents } from './surveyed-agents.ts'
+import { freeAgents } from './survey.ts'
 
 type Test = (candidate: RemainingOffer) => boolean
 
@@ -26,9 +26,7 @@ type Test = (candidate: RemainingOffer) => boolean
  */
 export class FreeAgents {
   readonly #state: PlacementState
-  /**
-   * By role: the agents, each as an offer of what that role could get there. Computed on first use.
-   */
+  /** By role: the agents without planned maintenance, as offers of what that role could get there. */
   readonly #free = new Map<string, OfferPool>()
   readonly #launches: Array<readonly [PlacementRequest, Placement]> = []
 
@@ -102,7 +100,8 @@ export class FreeAgents {
 
   #freeFor(role: string): OfferPool {
     return this.#free.getOrInsertComputed(role, () => {
-      const pool = new OfferPool(unusedAgents(this.#state, role))
+      const isOpen: Test = ({ offer }) => !this.#state.maintenance.has(offer.agent_id.value)
+      const pool = new OfferPool(freeAgents(this.#state, role), isOpen)
       for (const [request, placed] of this.#launches) occupy(pool, request, placed)
       return pool
     })

@@ -43,7 +43,7 @@ import type { Want } from './queue/model.ts'
 import { type OfferPool, OfferSearch, placeAll } from './search.ts'
 import { getsStorage } from './spread.ts'
 import type { PlacementState } from './state.ts'
-import { wholeAgent } from './surveyed-agents.ts'
+import { wholeAgent } from './survey.ts'
 import type { Waiter } from './waiter.ts'
 
 /**

@@ -24,8 +24,7 @@ import type { Wanted } from '../core/workload.ts'
 import { bindingIdOf } from '../data/volumes/bindings.ts'
 import { type PlacementRequest, RemainingOffer, shapeOf, trialRequest } from './fit.ts'
 import { type PortsToLeave, portsToLeave } from './host-ports.ts'
-import { wholeOffer } from './survey.ts'
-import { foreignUse } from './surveyed-agents.ts'
+import { foreignUse, wholeOffer } from './survey.ts'
 
 /** `free`: beside the tasks that run now. `idle`: if the agents ran nothing. */
 type View = 'free' | 'idle'

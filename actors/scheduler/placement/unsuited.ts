@@ -22,7 +22,7 @@ import { nextTemplateOf, siblingsOf } from '../core/groups.ts'
 import { type ClusterSurvey, OUTDATED_MS } from '../core/survey.ts'
 import { capacityOf } from './queue/capacity.ts'
 import type { PlacementState } from './state.ts'
-import { wholeAgent } from './surveyed-agents.ts'
+import { wholeAgent } from './survey.ts'
 import type { Waiter } from './waiter.ts'
 
 /** The most hosts that a request excludes. More would make each request expensive. */

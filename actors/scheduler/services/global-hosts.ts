@@ -15,7 +15,7 @@ import { type ClusterSurvey, FRESH_MS, type SurveyedAgent } from '../core/survey
 import { markDirty } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { type RemainingOffer, trialRequest } from '../placement/fit.ts'
-import { freeAgents } from '../placement/surveyed-agents.ts'
+import { freeAgents } from '../placement/survey.ts'
 import { isGlobal } from './global.ts'
 import {
   type GlobalHost,
@@ -73,9 +73,6 @@ function matchesOf(
   const roles = rolesOfName(state.roles, name)
   const constraints = new Constraints(document.place, state.master.region)
   const own = new Map(members.map((task) => [task.agent_id, task]))
-  const others = [...state.tasks.values()]
-    .filter(({ workload }) => workload.document !== service)
-    .map(({ workload, task }) => ({ task, template: workload.templateOf(task) }))
   const agents = new Map(survey.agents.map((agent) => [agent.agent_info.id?.value, agent]))
   const bound = new Set(Object.values(homes).map(({ agent_id }) => agent_id))
   const [none, all] = [new SpreadCounts([]), SpreadCounts.ofTasks(members)]
@@ -91,7 +88,7 @@ function matchesOf(
   }
   const role = usesStorage(template) ? roles.storage : roles.main
   return new Map(
-    freeAgents(survey, others, role)
+    freeAgents(state, role, service)
       .filter((room) => constraints.broken(room, none) === undefined)
       .map((room) => {
         const { agent_id, hostname } = room.offer
