@@ -9,6 +9,8 @@ import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import type { Driver } from '../../../src/framework/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
+import type { Template } from '../../../src/workloads/spec.ts'
+import { usesStorage } from '../../../src/workloads/storage.ts'
 
 /** The roles in which the tasks of one namespace run. */
 export interface WorkloadRoles {
@@ -21,6 +23,12 @@ export interface WorkloadRoles {
 export function rolesOfName(defaults: WorkloadRoles, name: string): WorkloadRoles {
   const role = roleOfName(name)
   return role === undefined ? defaults : { main: role, storage: role }
+}
+
+/** The role whose resources a task of this service, job or run needs. */
+export function roleOfTask(defaults: WorkloadRoles, name: string, template: Template): string {
+  const { main, storage } = rolesOfName(defaults, name)
+  return usesStorage(template) ? storage : main
 }
 
 export function topRoleOf(role: string): string {

@@ -33,11 +33,11 @@ import { SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { wantedPorts } from '../../../src/workloads/network.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
-import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
+import { ownStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import type { PendingTask, VolumeBinding } from '../core/groups.ts'
 import { nextTemplateOf, siblingsOf, type TaskGroup } from '../core/groups.ts'
-import { rolesOfName, topRoleOf } from '../core/roles.ts'
+import { roleOfTask, topRoleOf } from '../core/roles.ts'
 import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import { tieOf } from '../data/ties.ts'
 import { volumeId } from '../data/volumes/bindings.ts'
@@ -314,8 +314,7 @@ function needWithStorage(
   template: Template,
   home: VolumeBinding | undefined,
 ): Need {
-  const { main, storage } = rolesOfName(roles, group.name)
-  const need = needOf(template, group.place, usesStorage(template) ? storage : main)
+  const need = needOf(template, group.place, roleOfTask(roles, group.name, template))
   const named = storageOf(group.name, template).flatMap(([name]) => {
     const { binding, size = 0 } = data.namedStorage.get(name) ?? {}
     return binding === undefined ? size : []

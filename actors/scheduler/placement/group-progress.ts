@@ -30,9 +30,9 @@ import { attributeOf } from '../../../src/workloads/fit/attributes.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { featuresOf } from '../../../src/workloads/fit/features.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
-import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
+import { ownStorage } from '../../../src/workloads/storage.ts'
 import { type PendingTask, siblingsOf, type TaskGroup, type VolumeBinding } from '../core/groups.ts'
-import { rolesOfName } from '../core/roles.ts'
+import { roleOfTask } from '../core/roles.ts'
 import { type ClusterSurvey, idOf } from '../core/survey.ts'
 import { barredAgents, stickyHostOfTask, storageNeeds, tieOf } from '../data/ties.ts'
 import { bindingIdOf } from '../data/volumes/bindings.ts'
@@ -148,8 +148,7 @@ export class GroupProgress {
     const { roles, surveyor } = this.#state
     const waiter = this.#waiter
     const { name, together, pending } = waiter.group
-    const { main, storage } = rolesOfName(roles, name)
-    const role = usesStorage(request.template) ? storage : main
+    const role = roleOfTask(roles, name, request.template)
     const size = sharedSizeOf(request, surveyor.last)
     return { waiter, role, size, count: together ? pending.length : 1, request }
   }

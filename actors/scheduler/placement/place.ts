@@ -9,9 +9,8 @@
  */
 
 import type { Offer } from '../../../protocol/v1/index.ts'
-import { usesStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
-import { rolesOfName } from '../core/roles.ts'
+import { roleOfTask, rolesOfName } from '../core/roles.ts'
 import { type Core, maintenanceMs } from '../core/state.ts'
 import { deletePlan } from '../core/tables.ts'
 import { nextDemandMs, stateDemand } from './demand.ts'
@@ -145,12 +144,11 @@ function rolesNeedingOffers(
 ): Set<string> {
   const needed = new Set<string>()
   for (const { record, name, pending, template } of groups) {
-    const { main, storage } = rolesOfName(roles, name)
     for (const version of new Set(pending.map((each) => each.version)))
-      needed.add(usesStorage(template(version)) ? storage : main)
+      needed.add(roleOfTask(roles, name, template(version)))
     // The group shares its host with data. Only offers for the storage role show the volumes, and
     // so reveal if the agent with that data has come back under a new id.
-    if (colocations.get(record)?.data.length) needed.add(storage)
+    if (colocations.get(record)?.data.length) needed.add(rolesOfName(roles, name).storage)
   }
   return needed
 }

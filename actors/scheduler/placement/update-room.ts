@@ -20,7 +20,7 @@ import {
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { because } from '../core/reasons.ts'
-import { rolesOfName, topRoleOf } from '../core/roles.ts'
+import { roleOfTask, rolesOfName, topRoleOf } from '../core/roles.ts'
 import { OUTDATED_MS } from '../core/survey.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Workload } from '../core/workload.ts'
@@ -91,8 +91,7 @@ function awaitsRoom(state: PlacementState, trials: Trials, update: Update): Reas
   const isTied =
     usesStorage(document) || document.place.same_host !== undefined || document.mode === 'global'
   if (!isTied && trials.metric('free', question) === undefined) return undefined
-  const roles = rolesOfName(state.roles, question.name)
-  const role = usesStorage(document) ? roles.storage : roles.main
+  const role = roleOfTask(state.roles, question.name, document)
   for (const task of running) {
     const agent = trials.agent(task.agent_id)
     // A borrowed task runs on revocable resources, which their owner may reclaim at any time.

@@ -9,8 +9,8 @@ import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraint
 import { type Obstacle, obstacleText } from '../../../src/workloads/fit/obstacles.ts'
 import { wantedPorts } from '../../../src/workloads/network.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
-import { rolesOfName } from '../core/roles.ts'
+import { ownStorage } from '../../../src/workloads/storage.ts'
+import { roleOfTask } from '../core/roles.ts'
 import { type ClusterSurvey, FRESH_MS, type SurveyedAgent } from '../core/survey.ts'
 import { markDirty } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
@@ -70,7 +70,6 @@ function matchesOf(
 ): Map<string, Match> {
   const { name, document, members, homes = {} } = service
   const { template } = versionOf(service, versionToLaunch(service)) as Version
-  const roles = rolesOfName(state.roles, name)
   const constraints = new Constraints(document.place, state.master.region)
   const own = new Map(members.map((task) => [task.agent_id, task]))
   const agents = new Map(survey.agents.map((agent) => [agent.agent_info.id?.value, agent]))
@@ -86,7 +85,7 @@ function matchesOf(
       portProblem(template, agents.get(id), task)
     return obstacle && obstacleText(obstacle)
   }
-  const role = usesStorage(template) ? roles.storage : roles.main
+  const role = roleOfTask(state.roles, name, template)
   return new Map(
     freeAgents(state, role, service)
       .filter((room) => constraints.broken(room, none) === undefined)

@@ -14,10 +14,9 @@ import type { InstancePort } from '../../../protocol/work/ports.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { Obstacle } from '../../../src/workloads/fit/obstacles.ts'
 import { protocolOf } from '../../../src/workloads/network.ts'
-import { usesStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import { because, explained, maybe } from '../core/reasons.ts'
-import { rolesOfName } from '../core/roles.ts'
+import { roleOfTask, rolesOfName } from '../core/roles.ts'
 import type { Core } from '../core/state.ts'
 import type { Preemptions, TaskRecord } from '../core/task-records.ts'
 import { transferClaims } from '../data/claims.ts'
@@ -142,7 +141,6 @@ function deploymentState({ started_ms, ...rest }: Deployment): WorkDeployment {
 export function serviceDetails(state: ServicesState, service: Service): ServiceDetails {
   const { name, created_ms, failures, target, deployments = [] } = service
   const [, failure] = failureOf(failures, target, state.cx.now()) ?? []
-  const roles = rolesOfName(state.roles, name)
   const unfit: Record<string, number> = {}
   const group = state.placement.waits.get(name)?.group
   for (const { obstacle } of (group && metricOf(state.placement, group)?.hosts) ?? []) {
@@ -151,7 +149,7 @@ export function serviceDetails(state: ServicesState, service: Service): ServiceD
   }
   return {
     created: created_ms / 1000,
-    role: usesStorage(service.document) ? roles.storage : roles.main,
+    role: roleOfTask(state.roles, name, service.document),
     deployments: deployments.map(deploymentState),
     ...(failure !== undefined && { retry_at: failure.until_ms / 1000 }),
     unfit,
