@@ -113,8 +113,8 @@ function labelOf({ labels }: TaskStatus, key: string) {
 const PAUSE_MS = 1000
 const PAUSE_MS_MAX = 300_000
 
-export function backoffMs(failures: number, firstMs = PAUSE_MS): number {
-  return backoff(firstMs, PAUSE_MS_MAX, Math.min(failures - 1, 20))
+export function backoffMs(failures: number): number {
+  return backoff(PAUSE_MS, PAUSE_MS_MAX, Math.min(failures - 1, 20))
 }
 
 /** What services and jobs remember of tasks that the master has taken back for another role. */

@@ -118,7 +118,7 @@ function unfitHosts(
  * Mesos, lets such an attribute satisfy every pattern: the number in `gpu_mem_gb:24` matches "80".
  * So the scheduler must check these attributes itself.
  */
-export function hasOtherValues(
+function hasOtherValues(
   { attributes = [] }: Pick<Offer, 'attributes'>,
   { on, not_on }: Place,
 ): boolean {

@@ -15,14 +15,6 @@ export function reservationOf({ reservations }: Decision, wait: Wait): Reservati
 }
 
 /**
- * Whether the waiter has booked room that is already free, so that only the offer for that room is
- * missing.
- */
-export function hasClaim({ claims }: Decision, wait: Wait): boolean {
-  return claims.some(({ want }) => want.waiter.wait === wait)
-}
-
-/**
  * By when the waiter starts, on the wall clock, if no work with a right to its reserved room takes
  * that room. Undefined unless the waiter has a reservation and all tasks in its way have time
  * limits.

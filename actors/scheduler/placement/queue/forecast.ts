@@ -72,11 +72,7 @@ const LAST_MS = 1e15
 export class Forecaster {
   readonly #accounts: Accounts
   readonly #want: Want
-  readonly #awaits: Awaits
-  readonly #serial: number
-  readonly #inheritedMs: number
-  readonly #isBounded: boolean
-  readonly #isReserving: boolean
+  readonly #options: ForecastOptions
   readonly #arrays: Arrays
   readonly #awaited = new Map<Account, AwaitedTask[]>()
 
@@ -85,11 +81,7 @@ export class Forecaster {
     this.#accounts = accounts
     this.#arrays = arrays
     this.#want = want
-    this.#awaits = options.awaits
-    this.#serial = options.serial
-    this.#inheritedMs = options.inheritedMs ?? Number.POSITIVE_INFINITY
-    this.#isBounded = options.isBounded
-    this.#isReserving = options.isReserving
+    this.#options = options
   }
 
   /**
@@ -253,17 +245,18 @@ export class Forecaster {
    */
   #ofRunning({ workload, task, size, serial, topRole }: BookedTask): AwaitedTask | undefined {
     const { nowMs } = this.#accounts
+    const { awaits, isReserving, inheritedMs = Number.POSITIVE_INFINITY } = this.#options
     if (task.state === 'unreachable') return undefined
     if (task.ending) return { size, topRole, endMs: nowMs, likelyMs: nowMs, isOlderJob: false }
     const isOwn = workload === this.#want.waiter.workload
-    if (this.#isReserving && !isOwn && workload.isOutdated?.(task)) {
+    if (isReserving && !isOwn && workload.isOutdated?.(task)) {
       const endMs = Number.POSITIVE_INFINITY
       return { size, topRole, endMs, likelyMs: 2 * LAST_MS, isOlderJob: false }
     }
-    const isLater = serial > this.#serial || task.launched_ms > this.#inheritedMs
-    if (workload.isLasting || (!isLater && this.#awaits === 'later')) return undefined
+    const isLater = serial > this.#options.serial || task.launched_ms > inheritedMs
+    if (workload.isLasting || (!isLater && awaits === 'later')) return undefined
     const endMs = workload.deadlineMs?.(task) ?? Number.POSITIVE_INFINITY
-    if (!isLater && this.#awaits === 'limited' && !Number.isFinite(endMs)) return undefined
+    if (!isLater && awaits === 'limited' && !Number.isFinite(endMs)) return undefined
     return { size, topRole, ...this.#estimated(workload, endMs, nowMs - task.launched_ms, isLater) }
   }
 
@@ -287,12 +280,11 @@ export class Forecaster {
    */
   #estimated(workload: Workload, endMs: number, ageMs: number, isLater: boolean) {
     const { nowMs } = this.#accounts
+    const { isBounded } = this.#options
     const remaining = this.#arrays.get(workload)
     let likelyMs = endMs
-    if (remaining !== undefined && !this.#isBounded)
-      likelyMs = Math.min(endMs, nowMs + remaining(ageMs))
-    else if (!Number.isFinite(endMs))
-      likelyMs = (isLater && !this.#isBounded ? nowMs : LAST_MS) + ageMs
+    if (remaining !== undefined && !isBounded) likelyMs = Math.min(endMs, nowMs + remaining(ageMs))
+    else if (!Number.isFinite(endMs)) likelyMs = (isLater && !isBounded ? nowMs : LAST_MS) + ageMs
     return { endMs, likelyMs, isOlderJob: !isLater && remaining === undefined }
   }
 }

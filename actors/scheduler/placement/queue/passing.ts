@@ -16,7 +16,7 @@ import type { Want } from './model.ts'
  * How long jobs may pass a service of their own role that waits for an older job, from the first
  * pass on.
  */
-export const PASSING_MS = 60_000
+const PASSING_MS = 60_000
 
 /** What the rules need to know about the cluster. */
 export interface PassingFacts {
