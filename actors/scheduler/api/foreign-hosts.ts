@@ -3,10 +3,9 @@
  * name and a longer path, so such a route takes requests away from another team, and a wildcard
  * catches those for names that it does not own. Only what a call adds is checked.
  */
-import type { ValueRange } from '../../../protocol/v1/resources.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { normalizedPath } from '../../../src/base/input/url-path.ts'
-import { defaultPorts } from '../../../src/resources/index.ts'
+import { defaultPorts, portRanges, type RangeList } from '../../../src/resources/index.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'
 import { teamOfName } from '../../../src/security/acl/team-shares.ts'
 import {
@@ -245,11 +244,11 @@ function portsIn(documents: Iterable<Routed | undefined>): number {
 }
 
 /** Agents that are unreachable, or join later, most likely have the default ports. */
-function portsOfAgents({ registered, awaited }: ClusterSurvey): ValueRange[] {
+function portsOfAgents({ registered, awaited }: ClusterSurvey): RangeList {
   const all = new Set([
     ...registered.flatMap(({ total_resources = [] }) => total_resources),
     ...awaited.flatMap(({ resources = [] }) => resources),
     defaultPorts,
   ])
-  return [...all].flatMap(({ name, ranges }) => (name === 'ports' ? (ranges?.range ?? []) : []))
+  return portRanges([...all])
 }

@@ -324,14 +324,13 @@ function spaceOf(
   const byAgent = Map.groupBy(lasting, ({ agentId }) => agentId)
   const isForeign = (resource: Resource) => usableBy(role, [resource]).length === 0
   const free = new Map(
-    agents.map(({ agent_info, total_resources }) => {
-      const id = agent_info.id?.value ?? ''
-      const usable = usableBy(role, total_resources)
-      const rest = amountsIn(usable)
+    agents.map((agent) => {
+      const id = idOf(agent)
+      const rest = amountsIn(usableBy(role, agent.total_resources))
       for (const [other, all] of Map.groupBy(byAgent.get(id) ?? [], (each) => each.role)) {
         // Tasks of another role first use the resources that Mesos has reserved for their role. If
         // they use 5 cpus and 4 are reserved, they take 1 cpu from this role.
-        const reserved = amountsIn(usableBy(other, total_resources).filter(isForeign))
+        const reserved = amountsIn(usableBy(other, agent.total_resources).filter(isForeign))
         const used = totalOf(all.map(({ size }) => size))
         addAmounts(rest, atLeastNothing(addAmounts(used, reserved, -1)), -1)
       }

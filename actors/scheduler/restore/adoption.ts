@@ -15,6 +15,7 @@ import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import { isLaunchedFrom } from '../core/labels.ts'
 import { saveWorkload, scheduleEvaluation, whenSaved } from '../core/state.ts'
+import { idOf } from '../core/survey.ts'
 import { markDirty, trackTask } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { type Change, type Plan, servicePrefix, type Workload } from '../core/workload.ts'
@@ -80,7 +81,7 @@ export class Adoption {
   /** Tasks that have ended since the last survey began, which may still list them. */
   readonly #ended = new Set<string>()
   /** Ids of the agents whose volumes were checked. Their later ones are this scheduler's work. */
-  readonly #checked = new Set<string | undefined>()
+  readonly #checked = new Set<string>()
   /** Ids of the agents that the last survey lacks, although they may have tasks from before the restore. */
   #away: ReadonlySet<string> = new Set()
   /** Recorded tasks from before the restore that their agents no longer have. */
@@ -272,12 +273,10 @@ export class Adoption {
     this.#checkTasks()
     for (const running of this.#orphans.values())
       checkSuccessor(state, running, state.workloads.get(running.origin.record ?? ''), found)
-    const unchecked = found.agents.filter(
-      ({ agent_info }) => !this.#checked.has(agent_info.id?.value),
-    )
+    const unchecked = found.agents.filter((agent) => !this.#checked.has(idOf(agent)))
     checkVolumes(state, unchecked, (volume) => this.#volumes.hasSettled(volume))
     checkVersions(state, found, this.#record.saved_ms)
-    for (const { agent_info } of unchecked) this.#checked.add(agent_info.id?.value)
+    for (const agent of unchecked) this.#checked.add(idOf(agent))
     for (const running of this.#orphans.values()) this.#adoptStorage(running)
     for (const workload of serviceWorkloads(state)) {
       if (isFirst) this.#resume(workload)
@@ -305,7 +304,7 @@ export class Adoption {
 
   /** The SDK asks about them too, but its pauses grow to a minute while an agent is away. */
   #findStale({ agents, tasks, awaited }: Survey): void {
-    const present = new Set(agents.map(({ agent_info }) => agent_info.id?.value))
+    const present = new Set(agents.map(idOf))
     const unlisted = [...this.#state.tasks.values()]
       .map(({ task }) => task)
       .filter(({ task_id, launched_ms }) => launched_ms < this.restoredMs && !tasks.has(task_id))

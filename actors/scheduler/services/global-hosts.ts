@@ -11,7 +11,7 @@ import { wantedPorts } from '../../../src/workloads/network.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import { roleOfTask } from '../core/roles.ts'
-import { type ClusterSurvey, FRESH_MS, type SurveyedAgent } from '../core/survey.ts'
+import { type ClusterSurvey, FRESH_MS, idOf, type SurveyedAgent } from '../core/survey.ts'
 import { markDirty } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { type RemainingOffer, trialRequest } from '../placement/fit.ts'
@@ -72,7 +72,7 @@ function matchesOf(
   const { template } = versionOf(service, versionToLaunch(service)) as Version
   const constraints = new Constraints(document.place, state.master.region)
   const own = new Map(members.map((task) => [task.agent_id, task]))
-  const agents = new Map(survey.agents.map((agent) => [agent.agent_info.id?.value, agent]))
+  const agents = new Map(survey.agents.map((agent) => [idOf(agent), agent]))
   const bound = new Set(Object.values(homes).map(({ agent_id }) => agent_id))
   const [none, all] = [new SpreadCounts([]), SpreadCounts.ofTasks(members)]
   const problemOf = (room: RemainingOffer, id: string) => {
@@ -116,7 +116,7 @@ function hostsOf(
   nowMs: number,
 ): GlobalHost[] {
   const before = new Map(service.hosts?.map((host) => [host.agent_id, host]))
-  const active = new Set(agents.map(({ agent_info }) => agent_info.id?.value))
+  const active = new Set(agents.map(idOf))
   const hosts = new Map<string, GlobalHost>()
   // The instance on an agent that drains, or is cut off, stays. A new master lists no agent at first.
   for (const { index, agent_id, host, state } of service.members) {
@@ -138,7 +138,7 @@ function hostsOf(
 function indexesOf(
   { hosts = [], members, homes = {} }: Service,
   matches: ReadonlyMap<string, Match>,
-  active: ReadonlySet<string | undefined>,
+  active: ReadonlySet<string>,
 ): Map<string, number> {
   const indexes = new Map<string, number>()
   const given = new Set<number>()
