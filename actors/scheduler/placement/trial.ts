@@ -38,6 +38,9 @@ export interface Question extends Wanted {
 
 const VACATED: Obstacle = { kind: 'barred', reason: 'is due for maintenance' }
 
+/** With more agents, a survey takes too long to repeat it only in case something has changed. */
+const FEW_AGENTS_MAX = 100
+
 const current = new WeakMap<Core['surveyor'], Trials>()
 
 /** Undefined without a survey. Trials take longer in a larger cluster, and are reused for longer. */
@@ -58,17 +61,18 @@ export function trialsOf(state: Core): Trials | undefined {
 export function whenSurveyed({ surveyor, cx }: Core, isPlan: boolean, then: () => void): void {
   const agents = surveyor.last?.agents.length ?? 0
   const usualMs = Math.min(OUTDATED_MS / 2, Math.max(1000, 20 * agents))
-  const ageMs = isPlan ? (agents > 100 ? FRESH_MS / 2 : 0) : usualMs
+  const ageMs = isPlan ? (agents > FEW_AGENTS_MAX ? FRESH_MS / 2 : 0) : usualMs
   if (surveyor.isFresh(ageMs)) return void then()
   const waiting = [then]
   const end = () => waiting.pop()?.()
   // Commands repeat a call that has no answer after 3 s.
   cx.after(`survey ${cx.newId()}`, isPlan ? 2000 : 500, end)
   const isFirst = surveyor.last === undefined
-  surveyor.read({ notBeforeMs: cx.monotonic() - ageMs }, () => {
+  surveyor.read({ notBeforeMs: cx.monotonic() - ageMs }, (survey) => {
     end()
-    // Agents may still be joining a new cluster, so the placement of this work takes its own survey.
-    if (isFirst && !isPlan) surveyor.expire()
+    // Agents may still be joining a small new cluster, so placement there takes its own survey.
+    const isLarge = survey.ok && survey.value.agents.length > FEW_AGENTS_MAX
+    if (isFirst && !isPlan && !isLarge) surveyor.expire()
   })
 }
 
