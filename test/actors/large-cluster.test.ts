@@ -42,6 +42,20 @@ test('a large service is placed with a few looks at offers for each instance', (
     assert.ok(looks < 20 * 300, `${looks} looks`)
   }))
 
+test('the first document in a large cluster needs one survey for its warnings and its placement', () =>
+  withAgents(101, async (w) => {
+    let surveys = 0
+    w.world.broker.drop(({ subject, data }) => {
+      const call = subject === 'meseta.master.call' ? decode(data) : undefined
+      if (call?.ok && (call.value.value as { type: string }).type === 'GET_AGENTS') surveys++
+      return false
+    })
+    await w.apply({ service: { web: { ...small, count: 110 } } })
+    await w.reaches('web', 'running')
+    assert.is(new Set((await w.instances('web')).map(({ hostname }) => hostname)).size, 101)
+    assert.is(surveys, 1)
+  }))
+
 test('equal services that fit nowhere share one look at each offer, and each has the reason', () =>
   withAgents(100, async (w) => {
     await w.apply({ service: { full: { ...small, cpus: 23, count: 100 } } })
