@@ -69,7 +69,7 @@ export const reasonCodes = {
   FILE_MISSING: 'the scheduler does not have a file that it needs',
   LOGIN_UNAVAILABLE: 'its tasks could never get their logins',
 
-  // Warnings about documents. FITS_NOWHERE, QUOTA_REACHED and NO_ROOM_BESIDE are warnings too.
+  // Warnings about documents, besides FITS_NOWHERE, NO_ROOM, QUOTA_REACHED and NO_ROOM_BESIDE.
   SECOND_WRITER: 'the {service}, of a {project}, already writes to its {storage} or {path}',
   SECRET_MISSING: 'the {secret} is not set',
   DEPENDENCY_MISSING: 'a {service} or {job} that it names does not exist',

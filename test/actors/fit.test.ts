@@ -56,6 +56,38 @@ test('a plan names what no agent has, even if it were idle', async () => {
   await w.stop()
 })
 
+test('a plan warns of a service that can never have all its instances', async () => {
+  const w = await cluster()
+  const lack = async (more: object) =>
+    (await warningsOf(w, { service: { web: { ...idle, count: 3, ...more } } })).replace(
+      'NO_ROOM wants 3 instances, and even an idle cluster has room for only ',
+      '',
+    )
+  assert.is(await lack({ cpus: 2 }), '')
+  assert.is(await lack({ cpus: 2, storage: 10 }), '')
+  assert.is(await lack({ cpus: 3 }), '2; each wants 3 cpus')
+  assert.is(await lack({ ports: { http: 31_000 } }), '2; each wants port 31000')
+  assert.is(
+    await lack({ place: { max_per: { host: 1 }, on: { host: 'a2' } } }),
+    '1; max_per allows 1 per host; its place rules out 1 other agent',
+  )
+  assert.is(
+    await lack({ place: { max_per: { zone: 1 } } }),
+    '1; max_per allows 1 per zone; all agents without a zone count as one',
+  )
+  assert.match(await lack({ cpus: 1, count: 5000 }), /^NO_ROOM wants 5000 instances, .* only 8;/)
+  assert.is(await lack({ cpus: 100, count: 0 }), '')
+  await w.stop()
+})
+
+test('a plan says that a size is for the role, if the rest is reserved for others', async () => {
+  const w = await cluster({ agents: 1, resources: () => 'cpus:1;cpus(eng):8;mem:4096' })
+  const lack = (more: object) => warningsOf(w, { service: { web: { ...idle, ...more } } })
+  assert.match(await lack({ cpus: 4 }), /wants 4 cpus, and no agent has more than 1 for its role$/)
+  assert.match(await lack({ gpus: 1 }), /wants 1 gpus, and no agent has any$/)
+  await w.stop()
+})
+
 test('a plan gives at most 1,000 such warnings, and counts the others', async () => {
   const w = await cluster()
   const jobs = Array.from({ length: 1002 }, (_, at) => [`j${at}`, { command: 'true', cpus: 9 }])
@@ -176,6 +208,18 @@ test('the agents that its place rules out do not hide the one that matters', asy
   assert.is(
     (await w.service('second')).reason,
     'no agent fits now; a7: port 31000 is not free; its place rules out 6 other agents',
+  )
+  await w.stop()
+})
+
+test('max_per is named when it closes the few agents that the place allows', async () => {
+  const w = await cluster({ agents: 7 })
+  const place = { max_per: { host: 1 }, on: { host: 'a7' } }
+  await w.apply({ service: { web: { ...idle, count: 2, place } } })
+  await w.world.advance(5000)
+  assert.match(
+    (await w.service('web')).reason,
+    'a7: already has 1 of them, limited by host; its place rules out 6 other agents',
   )
   await w.stop()
 })

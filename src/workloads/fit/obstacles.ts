@@ -171,17 +171,23 @@ function isSize(name: string): boolean {
 }
 
 /** With 7 hosts, the obstacles of the first 5 and "2 more". */
-export function metricText({ wanted, placed, hosts }: Metric, textOf = obstacleText): string {
+export function metricText(metric: Metric, textOf = obstacleText): string {
+  return [...gangTexts(metric), ...hostTexts(metric, textOf)].join('; ')
+}
+
+function gangTexts({ wanted, placed }: Metric): string[] {
+  if (placed === 0) return []
+  return [`all ${wanted} must run together, and the cluster has room for ${placed}`]
+}
+
+function hostTexts({ placed, hosts }: Metric, textOf: typeof obstacleText): string[] {
   const listed = relevantOf(hosts, placed)
   const others = hosts.length - listed.length
   return [
-    placed > 0 && `all ${wanted} must run together, and the cluster has room for ${placed}`,
     ...listed.slice(0, LISTED_MAX).map(({ host, obstacle }) => `${host}: ${textOf(obstacle)}`),
     listed.length > LISTED_MAX && `${listed.length - LISTED_MAX} more`,
     others > 0 && `its place rules out ${others} other agent${others === 1 ? '' : 's'}`,
-  ]
-    .filter(Boolean)
-    .join('; ')
+  ].filter((each) => each !== false)
 }
 
 /** The agents that `place` rules out would hide the few that matter, unless there are no others. */
@@ -207,13 +213,7 @@ function summarize(metric: Metric): string {
   const agent = all.length < metric.hosts.length ? 'agent that its place allows' : 'agent'
   const [first] = all
   if (first === undefined) return metricText(metric)
-  if (metric.placed > 0) {
-    const hosts = metric.hosts.filter((each) => gangLimitsOn(each).length === 0)
-    return [
-      metricText({ ...metric, hosts }, idleText),
-      ...new Set(metric.hosts.flatMap(gangLimitsOn)),
-    ].join('; ')
-  }
+  if (metric.placed > 0) return [...gangTexts(metric), limitsText(metric)].join('; ')
   if (
     first.kind === 'attribute' &&
     all.every((each) => each.kind === 'attribute' && each.name === first.name)
@@ -228,9 +228,12 @@ function summarize(metric: Metric): string {
   const scarce = Map.groupBy(shortages, ({ name }) => name)
     .values()
     .filter(({ length }) => length === all.length)
+  // An idle agent that is large enough has reserved the rest for other roles.
+  const share = metric.hosts.some(({ isBusy }) => isBusy) ? ' for its role' : ''
   const texts = scarce.map((each) => {
     const { name, wanted, free } = each.reduce((a, b) => (b.free > a.free ? b : a))
-    return `wants ${quantityText(name, wanted)}, and no ${agent} has more than ${numberText(name, free)}`
+    const most = free > 0 ? `more than ${numberText(name, free)}` : 'any'
+    return `wants ${quantityText(name, wanted)}, and no ${agent} has ${most}${share}`
   })
   return [...texts].join('; ') || metricText(metric, idleText)
 }
@@ -245,9 +248,21 @@ function idleText(obstacle: Obstacle): string {
   return `lacks ${texts.join(', ')}`
 }
 
-/** Why an idle agent takes no further task of a gang. Empty if the gang has not filled it. */
-function gangLimitsOn({ obstacle, isBusy }: HostObstacle): string[] {
-  if (obstacle.kind === 'max_per') return [`max_per allows ${obstacle.most} per ${obstacle.name}`]
+/** For a metric of idle agents that have room for some of the tasks: why they take no more. */
+export function limitsText(metric: Metric): string {
+  const hosts = metric.hosts.filter((each) => limitsOn(each).length === 0)
+  const limits = new Set(metric.hosts.flatMap(limitsOn))
+  return [...limits, ...hostTexts({ ...metric, hosts }, idleText)].join('; ')
+}
+
+/** Why an idle agent takes no further task. Empty if the tasks have not filled it. */
+function limitsOn({ obstacle, isBusy }: HostObstacle): string[] {
+  if (obstacle.kind === 'max_per') {
+    const { most, name, value } = obstacle
+    const limit = `max_per allows ${most} per ${name}`
+    return value === undefined ? [limit, `all agents without a ${name} count as one`] : [limit]
+  }
+  if (obstacle.kind === 'port') return [`each wants port ${obstacle.port}`]
   if (obstacle.kind !== 'amounts' || !isBusy) return []
   return obstacle.shortages.map(({ name, wanted }) => `each wants ${quantityText(name, wanted)}`)
 }
