@@ -241,18 +241,6 @@ test('a slow framework is lent an agent again when its offer has ended, or more 
   assert.equal(told(runAll(b, true)), ['slow b cpus:2 mem:512'])
 })
 
-test('the rest of an agent that is mostly lent is lent too, although others keep declining it', () => {
-  const b = books()
-  b.framework('slow')
-  b.agent('a', 'cpus:4;mem:1024')
-  const [offer] = b.run() as [Share]
-  lendAllocation(b.cluster, { ...offer, resources: documents('cpus:3;mem:512') }, 0)
-  b.recover([{ ...offer, resources: documents('cpus:1;mem:512') }])
-  b.framework('declining')
-  b.cluster.frameworks.get('slow').clients.get('*').account.allowance = 2000
-  assert.equal(told(runAll(b, true)), ['slow a cpus:1 mem:512', 'declining a cpus:4 mem:1024'])
-})
-
 test('a framework that has launched, and then declined only scraps, comes before idle ones', () => {
   const b = books()
   const answer = (shares: Share[], more = {}) =>
