@@ -50,7 +50,8 @@ export const voting: Handlers<ReplicaState, Messages> = {
           if (!read.ok) return unreadable(state, cx, read.error)
           const { generations, begin } = state.replica
           if (position < begin) {
-            cx.answer(held, { type: 'ACCEPT', generations, begin })
+            // A truncation has overtaken the read, and may not be on disk yet.
+            whenDurable(state, cx, () => cx.answer(held, { type: 'ACCEPT', generations, begin }))
           } else if (read.value.ok) {
             const body = read.value.value
             cx.answer(held, { type: 'ACCEPT', generations, learned: true, body })
