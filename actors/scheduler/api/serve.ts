@@ -43,8 +43,7 @@ import { storageCalls } from './calls/storage.ts'
 import { submissionCalls } from './calls/submissions.ts'
 import { transferCalls } from './calls/transfers.ts'
 import { mayMeetTeams, refusalOfCapture } from './captures.ts'
-import { withPrivatePorts } from './default-ports.ts'
-import { withDefaultUsers } from './default-users.ts'
+import { withDefaults } from './defaults.ts'
 import { addsPorts } from './foreign-hosts.ts'
 import { checkFormerDefaults } from './former-defaults.ts'
 import type { Answer, Caller, Handlers } from './handlers.ts'
@@ -60,8 +59,7 @@ import { namespacesFor, resolveNames } from './namespaces.ts'
 import { isInTeam, namesIn } from './needs.ts'
 import { UnansweredChanges } from './progress.ts'
 import { asApplication, fromApplication } from './submitting.ts'
-import { withTaskUsers } from './task-calls.ts'
-import { hasTeamDocuments, refusalOfSettings, withTeamUsers } from './team-documents.ts'
+import { hasTeamDocuments, refusalOfSettings } from './team-documents.ts'
 
 interface ApiState extends SchedulerState, IdempotencyState {
   readonly handlers: Record<WorkCall['type'], Handler>
@@ -204,9 +202,7 @@ function checkAndDispatch(
   const send = audited(named, person, respond, state.audit)
   if (!resolved.ok) return void send(resolved)
   const former = checkFormerDefaults(state, resolved.value)
-  const ofTask = withTaskUsers(former.call, principal)
-  const inTeams = acls && withTeamUsers(ofTask, acls, defaultRole, principal)
-  const call = withPrivatePorts(withDefaultUsers(inTeams ?? ofTask, defaultUser))
+  const call = withDefaults(state, former.call, acls, principal)
   const complete = fromApplication(given, call)
   const decide = () => {
     const denial =

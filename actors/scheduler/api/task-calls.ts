@@ -2,7 +2,6 @@
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import { type WorkCall, workJobCalls, workSubmissionCalls } from '../../../protocol/work/index.ts'
-import { withUsers } from './default-users.ts'
 import { documentsOf } from './namespaces.ts'
 
 const allowed: ReadonlySet<string> = new Set([
@@ -30,10 +29,4 @@ function forbiddenIn(call: WorkCall): string | undefined {
   // It would go on after the login has ended.
   const isScheduled = Object.values(job).some(({ schedule }) => schedule !== undefined)
   return isScheduled ? 'give a job a schedule' : undefined
-}
-
-/** A task's jobs run as its own user, unless they name one. Root is never implied. */
-export function withTaskUsers(call: WorkCall, principal: string | undefined): WorkCall {
-  const { user = 'root' } = taskOfPrincipal(principal) ?? {}
-  return user === 'root' ? call : withUsers(call, () => ({ user }))
 }

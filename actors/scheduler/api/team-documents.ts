@@ -3,7 +3,6 @@ import type { Failure } from '../../../protocol/errors.ts'
 import type { Team } from '../../../protocol/teams.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
-import { defined } from '../../../src/base/defined.ts'
 import { type Acls, type Excess, excessesIn, teamOfRole } from '../../../src/security/acl/index.ts'
 import { isTable } from '../../../src/workloads/literal.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
@@ -12,9 +11,7 @@ import { taskFieldsOfTeams } from '../../../src/workloads/team-fields.ts'
 import { eachDocument } from '../../../src/workloads/uses.ts'
 import { invalid, withRefusals } from '../core/reasons.ts'
 import type { Core } from '../core/state.ts'
-import { withUsers } from './default-users.ts'
 import { documentsOf } from './namespaces.ts'
-import { userOfTeam } from './needs.ts'
 import { findingsOf, type Lack, messageOf } from './team-refusals.ts'
 
 type Table = Readonly<Record<string, unknown>>
@@ -29,23 +26,6 @@ export function hasTeamDocuments({ roles }: Core, call: WorkCall): boolean {
   return (
     role !== undefined ||
     documents.some(([name, document]) => hasRole(name) || (isTable(document) && 'role' in document))
-  )
-}
-
-/**
- * Writes the user of a team, or the member's own, into documents that name none. It is stored with them,
- * so no later change of the team changes who owns their files.
- * @param call with resolved names
- */
-export function withTeamUsers(
-  call: WorkCall,
-  acls: Acls,
-  defaultRole: string,
-  principal = '',
-): WorkCall {
-  if (acls.teamRoles.size === 0) return call
-  return withUsers(call, (_task, name) =>
-    defined({ user: userOfTeam(acls, roleOfName(name) ?? defaultRole, principal) }),
   )
 }
 
