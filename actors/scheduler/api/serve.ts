@@ -22,6 +22,7 @@ import {
   detailsOf,
   objectsText,
 } from '../../../src/security/audit/index.ts'
+import { Counts } from '../core/counts.ts'
 import { type Incoming, type Respond, serve } from '../core/requests.ts'
 import { saveWorkload } from '../core/state.ts'
 import { type StoredRecord, storedAs } from '../core/store.ts'
@@ -57,7 +58,6 @@ import {
 } from './idempotency.ts'
 import { namespacesFor, resolveNames } from './namespaces.ts'
 import { isInTeam, namesIn } from './needs.ts'
-import { UnansweredChanges } from './progress.ts'
 import { asApplication, fromApplication } from './submitting.ts'
 import { hasTeamDocuments, refusalOfSettings } from './team-documents.ts'
 
@@ -65,7 +65,11 @@ interface ApiState extends SchedulerState, IdempotencyState {
   readonly handlers: Record<WorkCall['type'], Handler>
   readonly lists: OpenLists
   readonly audit: Audit
-  readonly unanswered: UnansweredChanges
+  /**
+   * The attempts of changes that still wait for their answer, by `request_id`. A large one can take long
+   * to store on a busy disk, and its sender then asks whether to keep waiting (src/cluster/scheduler-calls.ts).
+   */
+  readonly unanswered: Counts
   /** Ports that no team may route. */
   readonly reservedPorts: readonly number[]
 }
@@ -73,10 +77,7 @@ interface ApiState extends SchedulerState, IdempotencyState {
 type Handler = (call: WorkCall, answer: Answer, caller?: Caller) => void
 
 /** Gives each table the state of its part. The build fails if a call has no handler. */
-function handlersOf(
-  state: SchedulerState,
-  unanswered: UnansweredChanges,
-): Record<WorkCall['type'], Handler> {
+function handlersOf(state: SchedulerState, unanswered: Counts): Record<WorkCall['type'], Handler> {
   return {
     ...bound(state, { ...applyCalls, ...removalCalls, ...schedulerCalls(unanswered) }),
     ...bound(state.services, { ...serviceCalls, ...secretCalls }),
@@ -95,7 +96,7 @@ function bound<State, Type extends string>(
   return Object.fromEntries(all) as Record<Type, Handler>
 }
 
-function schedulerCalls(unanswered: UnansweredChanges): Handlers<SchedulerState, 'GET_SCHEDULER'> {
+function schedulerCalls(unanswered: Counts): Handlers<SchedulerState, 'GET_SCHEDULER'> {
   return {
     GET_SCHEDULER(state, { get_scheduler: { asker, request_id = '' } = {} }, answer) {
       const scheduler = state.exclusive.identify(asker)
@@ -113,7 +114,7 @@ export function serveCalls(
 ): void {
   const { cx } = scheduler
   const { removals = [] } = storedAs<{ removals: Removal[] }>(loaded, removalsRecord) ?? {}
-  const unanswered = new UnansweredChanges()
+  const unanswered = new Counts()
   const own = { removals, reservedPorts, unanswered, lists: noLists(), audit: auditOfNode(cx) }
   const state: ApiState = { ...scheduler, ...own, handlers: handlersOf(scheduler, unanswered) }
   serve(cx, subjects(cx.cluster).workRoutes, (request) => answerProxy(state, request))
@@ -275,7 +276,11 @@ function dispatch(
   const { cx, lists, unanswered } = state
   const { type } = call
   const id = 'request_id' in call ? call.request_id : undefined
-  const send = id === undefined ? respond : unanswered.add(id, respond)
+  if (id !== undefined) unanswered.add(id, 1)
+  const send: Respond = (outcome) => {
+    if (id !== undefined && unanswered.has(id)) unanswered.add(id, -1)
+    respond(outcome)
+  }
   // COMPAT(0.9.0): its command and gateway repeat a change only after an answer with `repeatable`.
   const common = { repeatable: true, ...namespacesFor(state, caller) }
   const done = (answer: object) => send(ok({ repeatable: true, ...answer }))

@@ -2,8 +2,10 @@
  * The keys of runs that are no longer listed, or that were released before they came. A listed run has
  * its key in its own record. These keys are stored in pages, so that a busy day needs few records.
  */
+
 import { createHash } from 'node:crypto'
 import type { RunOwner } from '../../../protocol/work/index.ts'
+import { Counts } from '../core/counts.ts'
 import type { Core } from '../core/state.ts'
 import { type StoredRecord, storedUnder } from '../core/store.ts'
 import type { Run } from './job.ts'
@@ -40,10 +42,10 @@ export function hashOfKey(role: string, key: string): string {
 }
 
 export class FormerKeys {
+  readonly countByRole = new Counts()
   readonly #core: Core
   readonly #pages = new Set<Page>()
   readonly #byHash = new Map<string, { readonly key: FormerKey; readonly page: Page }>()
-  readonly #countByRole = new Map<string, number>()
   #lastNumber = 0
   #open: Page | undefined
 
@@ -62,10 +64,6 @@ export class FormerKeys {
 
   get size(): number {
     return this.#byHash.size
-  }
-
-  get countByRole(): ReadonlyMap<string, number> {
-    return this.#countByRole
   }
 
   get(hash: string): FormerKey | undefined {
@@ -96,7 +94,7 @@ export class FormerKeys {
       for (const key of page.keys) {
         if (key.until_ms > nowMs || this.get(key.hash) !== key) continue
         this.#byHash.delete(key.hash)
-        this.#count(key.role, -1)
+        this.countByRole.add(key.role, -1)
         expired.push(key)
       }
       page.keys = page.keys.filter(({ until_ms }) => until_ms > nowMs)
@@ -117,13 +115,7 @@ export class FormerKeys {
   }
 
   #enter(key: FormerKey, page: Page): void {
-    if (!this.#byHash.has(key.hash)) this.#count(key.role, 1)
+    if (!this.#byHash.has(key.hash)) this.countByRole.add(key.role, 1)
     this.#byHash.set(key.hash, { key, page })
-  }
-
-  #count(role: string, by: number): void {
-    const count = (this.#countByRole.get(role) ?? 0) + by
-    if (count === 0) this.#countByRole.delete(role)
-    else this.#countByRole.set(role, count)
   }
 }

@@ -2,6 +2,7 @@
  * The logins of running tasks, and the servers whose brokers accept them (protocol/task-logins.ts).
  * Each login is stored in the record of its task, so a new leader has the same list.
  */
+
 import { decode, encode } from '../../../protocol/codec.ts'
 import { errorReply } from '../../../protocol/errors.ts'
 import { subjects } from '../../../protocol/subjects.ts'
@@ -14,6 +15,7 @@ import {
 import { leaseMs } from '../../../protocol/work/logins.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Issuer } from '../../../src/security/broker/task-logins.ts'
+import { Counts } from '../core/counts.ts'
 import { invalid } from '../core/reasons.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 
@@ -71,6 +73,7 @@ export function loginsState(tasks: readonly TaskRecord[]): { readonly logins?: n
 
 export class Logins {
   readonly mode: LoginMode
+  readonly countByRole = new Counts()
 
   /** Undefined until a server has asked. */
   issuer: Issuer | undefined
@@ -80,7 +83,6 @@ export class Logins {
   readonly #tasks = new Map<string, { readonly task: TaskRecord; readonly login: TaskLogin }>()
   /** By id. They are not stored: a new leader learns them from the servers. */
   readonly #leases = new Map<string, Lease>()
-  readonly #countByRole = new Map<string, number>()
   readonly #servers = new Map<string, Server>()
   #launches: Launch[] = []
   #revision = 0
@@ -89,10 +91,6 @@ export class Logins {
     this.#cx = cx
     this.#leader = mode === 'issued' ? cx.newId() : ''
     this.mode = mode
-  }
-
-  get countByRole(): ReadonlyMap<string, number> {
-    return this.#countByRole
   }
 
   /** Does nothing for a task without a login. */
@@ -207,9 +205,7 @@ export class Logins {
   }
 
   #changed(role: string, by: number): void {
-    const count = (this.#countByRole.get(role) ?? 0) + by
-    if (count === 0) this.#countByRole.delete(role)
-    else this.#countByRole.set(role, count)
+    this.countByRole.add(role, by)
     this.#revision++
     // The changes of one turn share a reload of the brokers.
     this.#cx.after('logins changed', 0, () => {
