@@ -74,6 +74,12 @@ interface ApiState extends SchedulerState, IdempotencyState {
   readonly reservedPorts: readonly number[]
 }
 
+/** A valid call, and the login that has sent it. */
+interface Request extends Incoming {
+  readonly call: WorkCall
+  readonly principal: string | undefined
+}
+
 type Handler = (call: WorkCall, answer: Answer, caller?: Caller) => void
 
 /** Gives each table the state of its part. The build fails if a call has no handler. */
@@ -147,7 +153,7 @@ function answerOperator(state: ApiState, request: Incoming): void {
   if (!checked.ok) return void respond(checked)
   const call = checked.value
   if ('page_token' in call) return void respond(continueList(state.lists, call, format, state.cx))
-  const check = () => checkWithRules(state, request, call, principal)
+  const check = () => checkWithRules(state, { ...request, call, principal })
   // The warnings need a survey. The wait comes first, because the checks must hold at the change.
   const isPlan = call.type === 'APPLY_WORK' && call.apply_work.plan === true
   const isWarned = /^(?:APPLY_WORK|(?:RESTART|REVERT)_SERVICE)$/.test(call.type)
@@ -156,15 +162,8 @@ function answerOperator(state: ApiState, request: Incoming): void {
   else check()
 }
 
-function checkWithRules(
-  state: ApiState,
-  request: Incoming,
-  call: WorkCall,
-  principal: string | undefined,
-): void {
-  const { value, respond } = request
-  const withRules = (acls: Acls | undefined) =>
-    checkAndDispatch(state, request, call, principal, acls)
+function checkWithRules(state: ApiState, request: Request): void {
+  const { value, respond, call, principal } = request
   // Admins and nodes could launch anything without the scheduler, so they need not wait for rules.
   if (
     principal === undefined &&
@@ -176,21 +175,16 @@ function checkWithRules(
     !hasTeamDocuments(state, asApplication(call)) &&
     !mayMeetTeams(state.services, asApplication(call))
   )
-    return void withRules(state.rules.known)
+    return void checkAndDispatch(state, request, state.rules.known)
   state.rules.read((acls) => {
-    if (acls.ok) withRules(acls.value)
-    else if (principal === undefined) withRules(undefined)
+    if (acls.ok) checkAndDispatch(state, request, acls.value)
+    else if (principal === undefined) checkAndDispatch(state, request, undefined)
     else audited(call, personOf(principal, value), respond, state.audit)(acls)
   })
 }
 
-function checkAndDispatch(
-  state: ApiState,
-  { value, format, respond, message }: Incoming,
-  given: WorkCall,
-  principal: string | undefined,
-  acls: Acls | undefined,
-): void {
+function checkAndDispatch(state: ApiState, request: Request, acls: Acls | undefined): void {
+  const { value, format, respond, message, call: given, principal } = request
   const { services, placement, defaultUser, reservedPorts } = state
   const { main: defaultRole } = state.roles
   const caller =
