@@ -18,12 +18,14 @@ import {
   teamOfRole,
 } from '../../../src/security/acl/index.ts'
 import { because, withRefusals } from '../core/reasons.ts'
+import type { Workload } from '../core/workload.ts'
 import type { SeesFramework } from '../placement/held-offers.ts'
 import type { SchedulerState } from '../state.ts'
 import { foreignHostIn } from './foreign-hosts.ts'
 import type { Caller } from './handlers.ts'
 import {
   type ExistingWorkload,
+  existing,
   isInTeam,
   type Need,
   namesIn,
@@ -83,7 +85,7 @@ function refusalOfNeeds(
 ): Failure | undefined {
   const refused: Refused[] = []
   for (const each of refusedNeeds(state, caller, call)) {
-    const isHidden = each.present !== undefined && !maySee(caller, each.present)
+    const isHidden = each.present !== undefined && !mayRead(caller, each.present)
     if (isHidden && refused.length === 0) return hiddenRefusal(caller, call, each.subject)
     if (!isHidden) refused.push(each)
     if (call.type !== 'APPLY_WORK') break
@@ -115,12 +117,8 @@ interface Refused {
 /** Lazy, because each refusal is logged. */
 function* refusedNeeds(state: SchedulerState, caller: Caller, call: WorkCall): Generator<Refused> {
   let count = 0
-  for (const [subject, needs, present] of needsOfCall(
-    state.data,
-    state.jobs.submissions,
-    caller,
-    call,
-  )) {
+  const all = needsOfCall(state.data, state.jobs.submissions, caller, call)
+  for (const [subject, needs, present] of all) {
     const acls = inTeamOf(caller.acls, caller.principal, roleOfSubject(caller, subject))
     const [inRole, asker] = asked({ ...caller, acls })
     for (const need of needs) {
@@ -183,28 +181,33 @@ function hiddenRefusal(caller: Caller, call: WorkCall, subject: string): Failure
     : failure('DENIED', { principal, action: `change the ${kind} ${id}` })
 }
 
-/** Whether the caller may read a service or job. Undefined is a caller without a login. */
-export function maySee(caller: Caller | undefined, present: ExistingWorkload): boolean {
+/** Undefined is a caller without a login, which may do everything. */
+export function may(caller: Caller | undefined, permission: Permission): boolean {
   if (caller === undefined) return true
   const [{ access }, asker] = asked(caller)
+  return mayDo(access, asker, permission)
+}
+
+/** Whether the caller may read a service or job. */
+export function maySee(caller: Caller | undefined, workload: Workload): boolean {
+  return caller === undefined || mayRead(caller, existing(workload))
+}
+
+export function mayRead(caller: Caller, present: ExistingWorkload): boolean {
   if (present.name !== undefined && !mayUse(caller, present.name)) return false
-  return toRead(caller, present).every(([permission]) => mayDo(access, asker, permission))
+  return toRead(caller, present).every(([permission]) => may(caller, permission))
 }
 
 /** The frameworks that the masters would list for the caller. */
 export function frameworksSeenBy(caller: Caller | undefined): SeesFramework {
   if (caller === undefined) return () => true
-  const [{ access }, asker] = asked(caller)
   return ({ user, role = '*', roles = [role] }) =>
-    mayDo(access, asker, ['view_frameworks', user]) &&
-    roles.some((each) => mayDo(access, asker, ['use_role', each]))
+    may(caller, ['view_frameworks', user]) && roles.some((each) => may(caller, ['use_role', each]))
 }
 
 /** Whether a full name is in a role that the caller may use. */
 export function mayUse(caller: Caller | undefined, name: string): boolean {
-  if (caller === undefined) return true
-  const [{ access }, asker] = asked(caller)
-  return mayDo(access, asker, ['use_role', roleOf(caller, name)])
+  return caller === undefined || may(caller, ['use_role', roleOf(caller, name)])
 }
 
 function roleOfSubject(caller: Caller, subject: string): string {

@@ -113,6 +113,9 @@ export function needsOfCall(
   const [name = ''] = namesIn(call)
   const [service, job] = [serviceOf(state, name), jobOf(state, name)]
   const withKey = (key: string) => submissions.listed(hashOfKey(scopeOf(name), key))?.workload
+  const roles = rolesOfName(state.roles, name)
+  const inRole: Need = [['register_frameworks', roles.main]]
+  const ofTeam = userOfTeam(caller.acls, roles.main, caller.principal)
   switch (call.type) {
     case 'GET_SUBMISSION':
       return of(withKey(call.get_submission.key), toRead)
@@ -120,7 +123,6 @@ export function needsOfCall(
       return []
     case 'RELEASE_RUNS': {
       // It keeps a submission in the role from running.
-      const inRole: Need = [['register_frameworks', roleOf(caller, name)]]
       const ofRuns = call.release_runs.keys.flatMap((key) => of(withKey(key), toStop))
       return [[`job.${name}`, [inRole]], ...ofRuns]
     }
@@ -130,13 +132,12 @@ export function needsOfCall(
       return [...of(service, toRead), ...of(job, toRead)]
     case 'SET_SECRET':
     case 'REMOVE_SECRET': {
-      const inRole: Need = [['register_frameworks', roleOf(caller, name)]]
       // A new value changes what uses it.
       const users = usersOfSecrets(state).get(name) ?? []
       return [[`secret.${name}`, [inRole]], ...users.flatMap((user) => of(user, toStart))]
     }
     case 'GET_STORAGE': {
-      const toView: Need = [['view_roles', rolesOfName(state.roles, name).storage], 'storage']
+      const toView: Need = [['view_roles', roles.storage], 'storage']
       return [...of(service, toRead), [`service.${name}`, [toView]]]
     }
     case 'SCALE_SERVICE':
@@ -166,7 +167,7 @@ export function needsOfCall(
     case 'DISCARD_REPLACED_DATA':
       return needs.toTransfer({ name, kind: 'restore', index: 0 })
     case 'CREATE_STORAGE':
-      return [[`storage.${name}`, toCreate(rolesOfName(state.roles, name))]]
+      return [[`storage.${name}`, toCreate(roles)]]
     case 'FORGET_NAMED_STORAGE': {
       const toDestroy: Need = [needs.toDestroy(name, state.namedStorage.get(name)?.owner)]
       const users = usersOfStorage(state, 'all').get(name) ?? []
@@ -179,16 +180,12 @@ export function needsOfCall(
       const { framework } = call.lease_login
       if (framework === undefined) return of(service, toStart)
       // As for a job that asks for this login.
-      const roles = rolesOfName(state.roles, name)
-      const { user = userOfTeam(caller.acls, roles.main, caller.principal), login } = framework
+      const { user = ofTeam, login } = framework
       return [[`framework.${name}`, toLaunch(roles, caller, defined({ user, login }))]]
     }
-    case 'READ_IMAGE': {
+    case 'READ_IMAGE':
       // A task in that role could pull the image.
-      const roles = rolesOfName(state.roles, name)
-      const user = userOfTeam(caller.acls, roles.main, caller.principal)
-      return [[`service.${name}`, toLaunch(roles, caller, defined({ user }))]]
-    }
+      return [[`service.${name}`, toLaunch(roles, caller, defined({ user: ofTeam }))]]
     case 'PAUSE_JOB':
       return of(job, call.pause_job.paused ? toStop : toStart)
     case 'STOP_RUN':

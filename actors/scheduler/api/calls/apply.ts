@@ -39,7 +39,7 @@ import { formerDefaultWarnings } from '../former-defaults.ts'
 import type { Caller, Handlers } from '../handlers.ts'
 import { answerIn, recordAnswer } from '../idempotency.ts'
 import { documentsOf } from '../namespaces.ts'
-import { existing, isInTeam } from '../needs.ts'
+import { isInTeam } from '../needs.ts'
 import { enforcementWarnings, exemptionWarnings, reachabilityWarnings } from '../network-access.ts'
 import { overwriteRefusals } from '../overwriting.ts'
 import { consentOf } from '../submitting.ts'
@@ -87,7 +87,7 @@ function apply(
     ...jobChanges(state.jobs, documents.job, owned),
   ]
   const coming = unsent && new Set(unsent)
-  const writers = writerWarnings(state.data, all, (each) => maySee(caller, existing(each)))
+  const writers = writerWarnings(state.data, all, (each) => maySee(caller, each))
   const refusals = [
     ...(share_data ? [] : writers.flatMap(refusalOfWriter)),
     ...(from_command && !overwrite ? overwriteRefusals(all) : []),

@@ -50,7 +50,7 @@ import type { SeesFramework } from '../../placement/held-offers.ts'
 import { forgetPlan } from '../../placement/place.ts'
 import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
-import { existing, isInTeam } from '../needs.ts'
+import { isInTeam } from '../needs.ts'
 import { select } from '../selection.ts'
 
 const NEXT_SHOWN = 5
@@ -72,7 +72,7 @@ export const jobCalls: Handlers<JobsState, Types> = {
 
   GET_JOBS(state, selection, answer, caller) {
     const all = jobWorkloads(state)
-      .filter((workload) => maySee(caller, existing(workload)))
+      .filter((workload) => maySee(caller, workload))
       .sort((a, b) => (a.record < b.record ? -1 : 1))
     const describe = (workload: JobWorkload) =>
       jobState(state, workload, new RunDescriber(state.placement, frameworksSeenBy(caller)))

@@ -16,7 +16,6 @@ import { whenSurveyed } from '../../placement/trial.ts'
 import { waitersOf } from '../../placement/waiters.ts'
 import { frameworksSeenBy, maySee } from '../access.ts'
 import type { Caller, Handlers } from '../handlers.ts'
-import { existing } from '../needs.ts'
 
 export const queueCalls: Handlers<PlacementState, 'GET_QUEUE'> = {
   GET_QUEUE(state, _call, answer, caller) {
@@ -34,7 +33,7 @@ function queueOf(
   starved: ReadonlyMap<string, string>,
 ): QueueEntry[] {
   const shares = new Shares(state)
-  const isSeen = (workload: Workload) => maySee(caller, existing(workload))
+  const isSeen = (workload: Workload) => maySee(caller, workload)
   const why = (all: ReadonlyArray<Reason | undefined>) => explained(all) ?? { reason: '' }
   const about = (workload: Workload, run: number | undefined, submittedMs: number) => {
     const { name, owner } = workload.document

@@ -30,7 +30,6 @@ import {
 import { ServiceWorkload, servicesOf } from '../../services/workload.ts'
 import { maySee, mayUse } from '../access.ts'
 import type { Caller, Handlers } from '../handlers.ts'
-import { existing } from '../needs.ts'
 
 /** With its role, it must fit the name of a variable of the state. */
 const NAME_LENGTH_MAX = 100
@@ -127,7 +126,7 @@ function isEqual(a: Uint8Array | undefined, b: Uint8Array): boolean {
 }
 
 function visibleTo(caller: Caller | undefined, users: readonly Workload[] = []): Workload[] {
-  return users.filter((each) => maySee(caller, existing(each)))
+  return users.filter((each) => maySee(caller, each))
 }
 
 function secretState(

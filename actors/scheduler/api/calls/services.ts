@@ -52,9 +52,8 @@ import {
   servicesOf,
   serviceWorkloads,
 } from '../../services/workload.ts'
-import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
+import { frameworksSeenBy, mayRead, maySee, mayUse } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
-import { existing } from '../needs.ts'
 import { accessOf } from '../network-access.ts'
 import { select } from '../selection.ts'
 
@@ -111,8 +110,9 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
 
   GET_VERSIONS(state, { get_versions: { name } }, answer, caller) {
     withService(state, name, answer, ({ document: service }) => {
+      const { owner } = service
       const versions = service.versions
-        .filter(({ template }) => maySee(caller, { owner: service.owner, tasks: [template] }))
+        .filter(({ template }) => !caller || mayRead(caller, { owner, tasks: [template] }))
         .map((version) => versionState(service, version))
       answer.done({ get_versions: { versions } })
     })
@@ -387,7 +387,7 @@ function changeService(
 
 function visibleServices(state: ServicesState, caller: Caller | undefined): ServiceWorkload[] {
   return serviceWorkloads(state)
-    .filter((workload) => caller === undefined || maySee(caller, existing(workload)))
+    .filter((workload) => maySee(caller, workload))
     .sort((a, b) => (a.record < b.record ? -1 : 1))
 }
 

@@ -25,7 +25,6 @@ import { deleteProvisional, endProvisional } from '../../transfers/provisional.t
 import { maySee, mayUse } from '../access.ts'
 import type { Handlers } from '../handlers.ts'
 import { recordAnswer } from '../idempotency.ts'
-import { existing } from '../needs.ts'
 
 type Types = Extract<WorkCall['type'], `${string}_STORAGE`>
 
@@ -65,7 +64,7 @@ export const storageCalls: Handlers<DataState, Types> = {
 
   GET_NAMED_STORAGE(state, _call, answer, caller) {
     const users = usersOfStorage(state, 'all')
-    const isSeen = (user: Workload) => maySee(caller, existing(user))
+    const isSeen = (user: Workload) => maySee(caller, user)
     const all = [...state.namedStorage.values()]
       .filter(({ name }) => mayUse(caller, name) && (users.get(name) ?? []).every(isSeen))
       .sort((a, b) => (a.name < b.name ? -1 : 1))

@@ -28,7 +28,6 @@ import {
 import { type JobsState, type JobWorkload, jobOf } from '../../jobs/workload.ts'
 import { maySee } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'
-import { existing } from '../needs.ts'
 import { briefly, refusalOfRun, startRun } from './jobs.ts'
 
 type Request = Payload<typeof SubmitRun>['submit_run']
@@ -54,7 +53,7 @@ export const submissionCalls: Handlers<JobsState, 'GET_SUBMISSION' | 'GET_OWNED_
     const news = () => submissions.newsSince(topic, cursor, SUBMISSIONS_MAX)
     const isVisible = (hash: string) => {
       const listed = submissions.listed(hash)
-      return listed === undefined || maySee(caller, existing(listed.workload))
+      return listed === undefined || maySee(caller, listed.workload)
     }
     submissions.heard(topic)
     submissions.held.hold(topic, wait_ms, {
@@ -161,7 +160,7 @@ function repeat(
       return void answer.done({
         submit_run: { submission, is_repeated: true, changes: [], warnings: [] },
       })
-    const isVisible = listed !== undefined && maySee(caller, existing(listed.workload))
+    const isVisible = listed !== undefined && maySee(caller, listed.workload)
     const what =
       (isVisible && differences(listed, request).join(', ')) || 'its name, document or files'
     const problem = `The key ${JSON.stringify(key)} belongs to ${id}, which differs in ${what}.`

@@ -3,13 +3,13 @@
 import { failure } from '../../../../protocol/errors.ts'
 import type { WorkTransfer } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import { mayDo } from '../../../../src/security/acl/index.ts'
 import { invalid, notFound } from '../../core/reasons.ts'
 import type { DataState } from '../../data/state.ts'
 import { nameOf } from '../../data/subjects.ts'
 import { partsOf, subjectOf, type Transfer } from '../../data/transfer.ts'
 import { continueTransfer, startTransfer } from '../../transfers/lifecycle.ts'
 import { holdersOfRequest } from '../../transfers/parts.ts'
+import { may } from '../access.ts'
 import { stopProblem } from '../file-owners.ts'
 import type { Caller, Handlers } from '../handlers.ts'
 
@@ -43,12 +43,8 @@ export const transferCalls: Handlers<DataState, 'START_TRANSFER' | 'CONTINUE_TRA
 }
 
 function rightsOf(caller: Caller | undefined) {
-  if (caller === undefined) return { isTrusted: true, isMember: false }
-  const { acls, principal } = caller
-  const isMember = acls.teams.has(principal)
-  const asker = { principal, kind: 'operator' } as const
-  const mayBeRoot = mayDo({ acls, authenticate: true }, asker, ['run_tasks', 'root'])
-  return { isTrusted: mayBeRoot && !isMember, isMember }
+  const isMember = caller?.acls.teams.has(caller.principal) === true
+  return { isTrusted: !isMember && may(caller, ['run_tasks', 'root']), isMember }
 }
 
 function transferState({ record, bytes, total }: Transfer): WorkTransfer {
