@@ -150,12 +150,7 @@ export const jobCalls: Handlers<JobsState, Types> = {
       const document = read.value
       const problem = problemOfFiles(state.files, name, document)
       if (problem !== undefined) return answer.refused(invalid(`job.${name} ${problem}`))
-      const run = startRun(
-        state,
-        workload,
-        { env, document, ...defined({ after, one_off }) },
-        caller,
-      )
+      const run = startRun(state, workload, defined({ env, document, after, one_off }), caller)
       answer.save(workload, () => ({ start_job: briefly(state, job, run) }))
     })
   },
@@ -163,7 +158,8 @@ export const jobCalls: Handlers<JobsState, Types> = {
   RETRY_RUN(state, { retry_run }, answer) {
     withRun(state, retry_run, answer, (workload, run) => {
       const job = workload.document
-      if (refusedRetry(state, job, run, answer)) return
+      const refusal = refusalOfRetry(state, job, run)
+      if (refusal !== undefined) return answer.refused(refusal)
       retryRun(run)
       giveTurns(job, state.cx.now())
       answer.save(workload, () => ({ retry_run: briefly(state, job, run) }))
@@ -174,7 +170,8 @@ export const jobCalls: Handlers<JobsState, Types> = {
     withRun(state, update_run, answer, (workload, run) => {
       const job = workload.document
       const { settings, retry = false } = update_run
-      if (retry && refusedRetry(state, job, run, answer)) return
+      const refusal = retry ? refusalOfRetry(state, job, run) : undefined
+      if (refusal !== undefined) return answer.refused(refusal)
       if (!retry && !isActive(run))
         return answer.refused(notFound('active run', `${job.name} ${run.number}`))
       const changed = withSettings(run, settings)
@@ -226,7 +223,8 @@ export const jobCalls: Handlers<JobsState, Types> = {
   STOP_RUN(state, { stop_run }, answer, caller) {
     const { indexes } = stop_run
     const stop = (workload: JobWorkload, run: Run) => {
-      if (indexes !== undefined && refusedIndexes(workload.document, run, indexes, answer)) return
+      const refusal = indexes && refusalOfIndexes(workload.document, run, indexes)
+      if (refusal !== undefined) return answer.refused(refusal)
       delete run.stopper
       Object.assign(run, defined({ stopper: memberOf(caller) }))
       if (indexes === undefined) endRun(run, 'stopped', stoppedText(run), state.cx.now())
@@ -319,51 +317,35 @@ function isRunInRole(id: string, role: string | undefined): boolean {
   return name !== undefined && roleOfName(name) === role
 }
 
-function refusedRetry(state: JobsState, job: Job, run: Run, answer: Answer): boolean {
+function refusalOfRetry(state: JobsState, job: Job, run: Run): Failure | undefined {
   const { owner, released_ms } = run.keyed ?? {}
+  const which = `${run.number} of ${job.name}`
   if (owner !== undefined && released_ms !== undefined) {
     const advice =
       owner.kind === 'entity' ? ' If the entity is stuck, run "meseta entity retry".' : ''
     const problem = `The ${owner.kind} no longer waits for ${job.name}, so it would not get the result.${advice}`
-    answer.refused(conflict(problem))
-    return true
+    return conflict(problem)
   }
-  if (run.state === 'finished' || (isActive(run) && run.elements.failed === 0)) {
-    const problem = `Run ${run.number} of ${job.name} is ${run.state}, and has no failed tasks.`
-    answer.refused(conflict(problem))
-    return true
-  }
-  if (problemOfFiles(state.files, job.name, run.document) !== undefined) {
-    const problem = `The files of run ${run.number} of ${job.name} have made room for newer ones. Submit it again.`
-    answer.refused(conflict(problem))
-    return true
-  }
+  if (run.state === 'finished' || (isActive(run) && run.elements.failed === 0))
+    return conflict(`Run ${which} is ${run.state}, and has no failed tasks.`)
+  if (problemOfFiles(state.files, job.name, run.document) !== undefined)
+    return conflict(`The files of run ${which} have made room for newer ones. Submit it again.`)
   const obstacle = obstacleTo(run, lookUpIn(state))
   if (obstacle !== undefined) {
     const advice = 'Retry the steps before it first, or submit it again.'
-    answer.refused(
-      conflict(`Run ${run.number} of ${job.name} cannot start: ${obstacle}. ${advice}`),
-    )
-    return true
+    return conflict(`Run ${which} cannot start: ${obstacle}. ${advice}`)
   }
-  return !isActive(run) && refusedAsFull(job, answer)
+  return isActive(run) ? undefined : refusalOfRun(job.name, job)
 }
 
-function refusedIndexes(job: Job, run: Run, indexes: readonly number[], answer: Answer): boolean {
+function refusalOfIndexes(job: Job, run: Run, indexes: readonly number[]): Failure | undefined {
   const { count } = run.elements
   const which = `run ${run.number} of ${job.name}`
-  const beyond = indexes.find((index) => index >= count)
   if (run.document.together)
-    answer.refused(conflict(`The tasks of ${which} run together, so stop the whole run.`))
-  else if (beyond !== undefined)
-    answer.refused(invalid(`${which} has the tasks 0 to ${count - 1}, not ${beyond}`))
-  return run.document.together || beyond !== undefined
-}
-
-function refusedAsFull(job: Job, answer: Answer): boolean {
-  const refusal = refusalOfRun(job.name, job)
-  if (refusal !== undefined) answer.refused(refusal)
-  return refusal !== undefined
+    return conflict(`The tasks of ${which} run together, so stop the whole run.`)
+  const beyond = indexes.find((index) => index >= count)
+  if (beyond === undefined) return undefined
+  return invalid(`${which} has the tasks 0 to ${count - 1}, not ${beyond}`)
 }
 
 /** With only its first tasks, because answers to changes are stored. */
