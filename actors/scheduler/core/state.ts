@@ -98,13 +98,14 @@ export function saveWorkload(state: Core, workload: Workload, then: () => void =
   scheduleEvaluation(state)
 }
 
-/** Calls `then` when all pending changes are written. */
+/** Calls `then` when all pending changes of these records, or of these workloads, are written. */
 export function whenSaved(
-  state: Core,
-  workloads: ReadonlyArray<Pick<Workload, 'record'>>,
+  { records }: Core,
+  all: Iterable<string | Workload>,
   then: () => void,
 ): void {
-  afterEach(workloads, ({ record }, done) => state.records.whenWritten(record, done), then)
+  const recordOf = (each: string | Workload) => (typeof each === 'string' ? each : each.record)
+  afterEach(all, (each, done) => records.whenWritten(recordOf(each), done), then)
 }
 
 /** The options for the kill of a task. */

@@ -213,7 +213,7 @@ export class Submissions {
   }
 
   /** Takes over the keys of a job that is being removed. It must stay stored until the returned records are written. */
-  remove(workload: Workload, reason: string): Array<{ readonly record: string }> {
+  remove(workload: Workload, reason: string): string[] {
     const records = (workload.document as Job).runs.filter(hasKey).map((run) => {
       const key = this.#formerKeyOf({ workload, run }, reason)
       this.#listed.delete(key.hash)
@@ -222,7 +222,7 @@ export class Submissions {
       return this.former.recordOf(key.hash) as string
     })
     this.held.wake(workload.record)
-    return [...new Set(records)].map((record) => ({ record }))
+    return [...new Set(records)]
   }
 
   expireKeys(): void {

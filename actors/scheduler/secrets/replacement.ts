@@ -14,7 +14,7 @@ import {
 import { type Encrypted, encrypt } from '../../../src/security/secrets/index.ts'
 import { invalid } from '../core/reasons.ts'
 import { serve } from '../core/requests.ts'
-import { afterEach } from '../core/state.ts'
+import { whenSaved } from '../core/state.ts'
 import { type StoredRecord, storedAs } from '../core/store.ts'
 import {
   openSecret,
@@ -114,7 +114,8 @@ class Replacement {
     for (const [name, secret] of stored) {
       if (writes < WRITES_MAX && this.#encryptAgain(name, secret, record.current)) writes++
     }
-    this.#whenSecretsWritten(() => {
+    const names = stored.keys().map((name) => secretPrefix + name)
+    whenSaved(this.#state, names, () => {
       if (writes > 0) return this.#resume()
       // This write fails if a later leader has recorded a key, which this one must not drop.
       records.put(keyRecord, { ...record, dropped }, () => {
@@ -140,11 +141,6 @@ class Replacement {
     )
     if (isChanged) records.put(secretPrefix + name, secret)
     return isChanged
-  }
-
-  #whenSecretsWritten(then: () => void): void {
-    const { records, stored } = this.#state
-    afterEach(stored.keys(), (name, done) => records.whenWritten(secretPrefix + name, done), then)
   }
 
   #resume(): void {

@@ -124,7 +124,7 @@ function apply(
     noteSource(state, change, from_command === true)
     return summary
   })
-  const written = [...all.map(({ workload }) => workload), ...storage.map((record) => ({ record }))]
+  const written = [...all.map(({ workload }) => workload.record), ...storage]
   return ok({ changes, warnings, written })
 }
 

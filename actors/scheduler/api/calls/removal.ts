@@ -132,7 +132,7 @@ function removeWorkload(
     if (!wasIdle || state.dirty.size > 0) scheduleEvaluation(state)
     done()
   }
-  const storage = recordRemovedTasks(state.data, workload).map((record) => ({ record }))
+  const storage = recordRemovedTasks(state.data, workload)
   removeRecord(state, record, () => state.workloads.has(record), {
     whenRecorded: (then) => whenRecorded(() => whenSaved(state, [...storage, ...keys], then)),
     done: end,

@@ -36,7 +36,7 @@ export interface Applied {
   readonly changes: readonly WorkChange[]
   readonly warnings: readonly Finding[]
   /** The records that it has changed. */
-  readonly written: ReadonlyArray<{ readonly record: string }>
+  readonly written: readonly string[]
 }
 
 export const submissionCalls: Handlers<JobsState, 'GET_SUBMISSION' | 'GET_OWNED_RUNS'> = {
@@ -249,9 +249,5 @@ function describe(state: JobsState, job: Job, given: Run): Submission {
 
 function whenStored(state: JobsState, hashes: readonly string[], then: () => void): void {
   const records = new Set(hashes.flatMap((hash) => state.submissions.recordOf(hash) ?? []))
-  whenSaved(
-    state,
-    [...records].map((record) => ({ record })),
-    then,
-  )
+  whenSaved(state, records, then)
 }
