@@ -76,15 +76,9 @@ const digests = new WeakMap<Template, string>()
 
 /** Equal for templates that differ only in the order of their fields. */
 export function digestOf(template: Template): string {
-  let digest = digests.get(template)
-  if (digest === undefined) {
-    digest = createHash('sha256')
-      .update(JSON.stringify(template, sorted))
-      .digest('hex')
-      .slice(0, 16)
-    digests.set(template, digest)
-  }
-  return digest
+  return digests.getOrInsertComputed(template, () =>
+    createHash('sha256').update(JSON.stringify(template, sorted)).digest('hex').slice(0, 16),
+  )
 }
 
 function sorted(_key: string, value: unknown): unknown {

@@ -135,8 +135,7 @@ export function withinLoginLimit<T extends GroupTask>(
       return true
     if (logins.issuer === undefined) return false
     if (!group.together) return reserve(group, 1)
-    if (!gangs.has(group)) gangs.set(group, reserve(group, group.pending.length))
-    return gangs.get(group)
+    return gangs.getOrInsertComputed(group, () => reserve(group, group.pending.length))
   })
 }
 

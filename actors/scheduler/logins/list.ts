@@ -128,7 +128,7 @@ export class Logins {
   /** Starts or extends a lease. */
   lease(id: string, issued: Issued): void {
     const { role } = issued.login
-    const lease = this.#leases.get(id) ?? this.#begin(id, role)
+    const lease = this.#leases.getOrInsertComputed(id, () => this.#begin(id, role))
     if (lease.own !== issued) this.#changed(role, 0)
     lease.own = issued
     this.#extend(id, role)
@@ -180,11 +180,9 @@ export class Logins {
   }
 
   #begin(id: string, role: string): Lease {
-    const lease = { own: undefined, former: [] }
-    this.#leases.set(id, lease)
     this.#changed(role, 1)
     this.#extend(id, role)
-    return lease
+    return { own: undefined, former: [] }
   }
 
   #extend(id: string, role: string): void {
@@ -198,7 +196,7 @@ export class Logins {
   #takeOver(login: TaskLogin): void {
     const { lease: id, role, key } = login
     if (id === undefined) return
-    const lease = this.#leases.get(id) ?? this.#begin(id, role)
+    const lease = this.#leases.getOrInsertComputed(id, () => this.#begin(id, role))
     if ([lease.own?.login, ...lease.former].some((each) => each?.key === key)) return
     lease.former = [...lease.former, login].slice(-FORMER_LOGINS_MAX)
     this.#changed(role, 0)

@@ -2,8 +2,10 @@
  * Keeps the keys of the secrets on this node's disk (protocol/secret-keys.ts), one file for each. It
  * reads the directory for every request, so it also finds a key that an operator has put there.
  */
+
 import { posix } from 'node:path'
 import { ExchangeKeys, KEY_BYTES, keyringId } from '../../../protocol/secret-keys.ts'
+import { inOrder } from '../../../src/base/in-order.ts'
 import { type ChildSpec, child, type Disk, table } from '../../../src/runtime/index.ts'
 import { idOfKey } from '../../../src/security/secrets/index.ts'
 import { conflict, invalid } from '../core/reasons.ts'
@@ -14,8 +16,8 @@ export function keyring(directory: string): ChildSpec {
 
 interface Keyring {
   readonly directory: string
-  /** The end of the last exchange. One at a time, so that none reports a key that is not synced yet. */
-  last: Promise<unknown>
+  /** One exchange at a time, so that none reports a key that is not synced yet. */
+  readonly inTurn: ReturnType<typeof inOrder>
 }
 
 const messages = [ExchangeKeys] as const
@@ -23,22 +25,17 @@ const messages = [ExchangeKeys] as const
 const behaviour = table<Keyring, typeof messages, string>({
   label: 'keyring',
   messages,
-  init: (directory) => ({ directory, last: Promise.resolve() }),
+  init: (directory) => ({ directory, inTurn: inOrder() }),
   handlers: {
-    EXCHANGE_KEYS(keyring, { keys, known, drop = [] }, cx) {
+    EXCHANGE_KEYS({ directory, inTurn }, { keys, known, drop = [] }, cx) {
       if (keys.some(({ length }) => length !== KEY_BYTES)) {
         cx.refuse(invalid(`a key must have ${KEY_BYTES} bytes`))
         return
       }
-      const { directory } = keyring
       const { disk } = cx.ports
       const held = cx.hold()
       cx.job(
-        () => {
-          const all = keyring.last.then(() => changeKeys(directory, keys, drop, disk))
-          keyring.last = all.catch(() => undefined)
-          return all
-        },
+        () => inTurn(() => changeKeys(directory, keys, drop, disk)),
         (outcome) => {
           if (!outcome.ok) {
             const problem = `cannot keep keys in ${directory}: ${outcome.error.message}`
