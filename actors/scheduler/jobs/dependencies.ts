@@ -4,8 +4,8 @@
  */
 import type { Dependency } from '../../../protocol/work/index.ts'
 import { parseRunId } from '../../../protocol/work/run-ids.ts'
-import type { JobLookup } from './graph.ts'
-import { isActive, isStopping, type Job, type Run } from './job.ts'
+import { type JobLookup, parentsOf } from './graph.ts'
+import { isActive, isOver, type Job, type Run } from './job.ts'
 import { endRun } from './runs.ts'
 
 /** A cause is stored with its run, and each task gets it as a variable. */
@@ -41,19 +41,19 @@ export function obstacleTo({ after = [] }: Run, lookUp: JobLookup): string | und
     ?.reason
 }
 
-/** The numbers of the parent's runs that the runs of a job still wait for. */
-export function awaitedNumbers({ runs }: Job, parent: string): number[] {
-  const ids = runs.flatMap((run) => (isActive(run) && run.after) || [])
-  return ids.map(({ id }) => parseRunId(id)).flatMap((id) => (id?.name === parent ? id.number : []))
+/** The runs of other jobs that the active runs of a job still wait for. */
+function awaitedRuns({ runs }: Job) {
+  const all = runs.flatMap((run) => (isActive(run) && run.after) || [])
+  return all.flatMap(({ id }) => parseRunId(id) ?? [])
+}
+
+export function awaitedNumbers(job: Job, parent: string): number[] {
+  return awaitedRuns(job).flatMap(({ name, number }) => (name === parent ? number : []))
 }
 
 /** The names of the jobs that it follows, by its document or by its active runs. */
-export function awaitedJobs({ document, runs }: Job): string[] {
-  const ids = runs.flatMap((run) => (isActive(run) && run.after) || [])
-  return [
-    ...document.after.map(({ job }) => job),
-    ...ids.flatMap(({ id }) => parseRunId(id)?.name ?? []),
-  ]
+export function awaitedJobs(job: Job): string[] {
+  return [...parentsOf(job.document), ...awaitedRuns(job).map(({ name }) => name)]
 }
 
 function verdictOn({ id, on }: Dependency, lookUp: JobLookup): 'open' | 'met' | Obstacle {
@@ -65,7 +65,7 @@ function verdictOn({ id, on }: Dependency, lookUp: JobLookup): 'open' | 'met' | 
   if (number === parent.number + 1 && parent.document.after.length > 0) return 'open'
   const run = parent.runs.find((each) => each.number === number)
   if (run === undefined) return gone
-  if (isActive(run) || isStopping(run)) return 'open'
+  if (!isOver(run)) return 'open'
   const result = run.state === 'finished' ? 'success' : 'failure'
   if (on === 'end' || on === result) return 'met'
   const chain = run.failed_step === undefined ? '' : `; the chain broke at ${run.failed_step}`

@@ -39,7 +39,6 @@ export interface JobEvaluationContext {
 /** Starts and ends runs. Returns whether the job changed. */
 export function settle(job: Job, context: JobEvaluationContext): boolean {
   const { nowMs, isNeeded = () => false } = context
-  const before = job.number
   const changes = [
     // First, since a run that can no longer start must not keep the next one from waiting.
     continueRuns(job, nowMs),
@@ -50,7 +49,7 @@ export function settle(job: Job, context: JobEvaluationContext): boolean {
     giveTurns(job, nowMs),
     pruneRuns(job, nowMs, isNeeded),
   ]
-  return changes.includes(true) || job.number > before
+  return changes.includes(true)
 }
 
 /** Advances the active runs, and ends those that are overdue. Returns whether one changed. */

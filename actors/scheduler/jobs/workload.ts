@@ -27,7 +27,7 @@ import type { PlacementState } from '../placement/state.ts'
 import { awaitedJobs, awaitedNumbers } from './dependencies.ts'
 import type { Followers } from './followers.ts'
 import { type JobLookup, unseenResults } from './graph.ts'
-import { isActive, isStopping, type Job, type Run } from './job.ts'
+import { isActive, isOver, type Job, type Run } from './job.ts'
 import { decide, type JobEvaluationContext, limitMs, settle } from './reconciler.ts'
 import { markRestored, type RestoreTimes } from './restore.ts'
 import { runsBeyondKeep } from './retention.ts'
@@ -79,8 +79,7 @@ export class JobWorkload implements Workload {
   settle(nowMs: number): boolean {
     const active = this.document.runs.filter(isActive)
     const isChanged = settle(this.document, this.#context(nowMs))
-    const hasOnlyUnreachable = (run: Run) =>
-      !isActive(run) && !isStopping(run) && run.members.length > 0
+    const hasOnlyUnreachable = (run: Run) => isOver(run) && run.members.length > 0
     if (!active.every(isActive) || this.document.runs.some(hasOnlyUnreachable)) this.wakeChildren()
     return isChanged
   }
@@ -113,7 +112,7 @@ export class JobWorkload implements Workload {
       fitsNowhere: (run) => this.#state.placement.feasibility.reasons.has(groupName(job, run)),
       isNeeded: (run) => {
         unseen ??= new Set(
-          this.#children().flatMap(({ document: child }) => [
+          jobWorkloads(this.#state).flatMap(({ document: child }) => [
             ...unseenResults(child, job).map(({ number }) => number),
             ...awaitedNumbers(child, job.name),
           ]),
@@ -237,7 +236,7 @@ export class JobWorkload implements Workload {
     else if (mayBlameHost(run, task, status))
       failingHosts.failed(role, run.members, task, end.reason, nowMs)
     taskEnded(run, task, end, nowMs)
-    if (!isActive(run) && !isStopping(run)) this.wakeChildren()
+    if (isOver(run)) this.wakeChildren()
   }
 
   /**
@@ -263,15 +262,6 @@ export class JobWorkload implements Workload {
   wakeChildren(): void {
     for (const record of this.#state.followers.of(this.document.name))
       markDirty(this.#state, record)
-  }
-
-  #children(): JobWorkload[] {
-    const { name } = this.document
-    return jobWorkloads(this.#state).filter(
-      ({ document: child }) =>
-        child.document.after.some(({ job }) => job === name) ||
-        awaitedNumbers(child, name).length > 0,
-    )
   }
 
   #runOf(task: TaskRecord): Run | undefined {
