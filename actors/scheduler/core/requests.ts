@@ -22,6 +22,8 @@ const PAGE_SIZE = 1000
 export interface Addressee {
   /** Its id. Default: the leading master. */
   readonly agent?: string
+  /** In place of the subject of the master or the agent. */
+  readonly subject?: string
   /** The login whose rights apply. */
   readonly principal?: string | undefined
   readonly timeoutMs?: number
@@ -30,15 +32,15 @@ export interface Addressee {
 /** Calls `then` with undefined if there is no answer. */
 export function ask<M extends Message>(
   cx: Context,
-  { agent, principal, timeoutMs = TIMEOUT_MS }: Addressee,
+  { agent, subject, principal, timeoutMs = TIMEOUT_MS }: Addressee,
   message: M,
   payload: Omit<Payload<M>, 'type'>,
   then: (answer: Result<Reply<M>, Failure> | undefined) => void,
 ): void {
   const names = subjects(cx.cluster)
-  const subject = agent === undefined ? names.masterCall : names.agentCall(agent)
+  const usual = agent === undefined ? names.masterCall : names.agentCall(agent)
   const call = encode(onBehalfOf({ type: message.name, ...(payload as object) }, principal))
-  cx.request(subject, call, { timeoutMs }, (outcome) => {
+  cx.request(subject ?? usual, call, { timeoutMs }, (outcome) => {
     const decoded = outcome.ok ? decode(outcome.value) : undefined
     if (!decoded?.ok) return then(undefined)
     const { error } = decoded.value.value as { readonly error?: Failure }

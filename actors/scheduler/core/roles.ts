@@ -2,8 +2,8 @@
  * The roles of the framework. Each service or job runs on resources of its own role, so the masters
  * apply the quota and the weight of that role, and the agents give it the secrets of that role.
  */
-import { decode, encode } from '../../../protocol/codec.ts'
-import type { ErrorReply } from '../../../protocol/errors.ts'
+
+import { UpdateFrameworkCall } from '../../../protocol/scheduler.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
@@ -11,6 +11,7 @@ import type { Driver } from '../../../src/framework/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
+import { ask } from './requests.ts'
 
 /** The roles in which the tasks of one namespace run. */
 export interface WorkloadRoles {
@@ -42,7 +43,6 @@ interface Work {
   onAdded(): void
 }
 
-const TIMEOUT_MS = 5000
 const AGAIN_MS = 5000
 
 /**
@@ -109,21 +109,18 @@ export class FrameworkRoles implements WorkloadRoles {
     const cx = this.#cx
     const { frameworkId } = this.#driver
     const framework_info = { ...this.#framework, roles: [...roles, role] }
-    const call = encode({
-      type: 'UPDATE_FRAMEWORK',
+    const call = {
       framework_id: { value: frameworkId },
       update_framework: { framework_info },
       stream_id,
-    })
+    }
     this.#isAsking = true
     const subject = subjects(cx.cluster).frameworkCall(frameworkId)
-    cx.request(subject, call, { timeoutMs: TIMEOUT_MS }, (outcome) => {
+    ask(cx, { subject }, UpdateFrameworkCall, call, (reply) => {
       this.#isAsking = false
       this.#missing.delete(role)
-      const reply = outcome.ok ? decode(outcome.value) : undefined
-      const { error } = (reply?.ok ? reply.value.value : {}) as Partial<ErrorReply>
-      if (error !== undefined) this.refusals.set(role, error.message)
-      if (reply?.ok && error === undefined && stream_id === this.#driver.streamId) {
+      if (reply?.ok === false) this.refusals.set(role, reply.error.message)
+      if (reply?.ok && stream_id === this.#driver.streamId) {
         this.refusals.delete(role)
         this.#framework.roles.push(role)
         this.#work.onAdded()
