@@ -1,7 +1,7 @@
 /** Tells callers who may connect to a service, and warns where a document will not do what it seems to. */
 
 import { lackOfPolicy } from '../../../protocol/v1/agent.ts'
-import type { Finding, Reason, ServiceAccess } from '../../../protocol/work/index.ts'
+import type { Finding, ServiceAccess } from '../../../protocol/work/index.ts'
 import { qualifyName, roleOfName, shortName } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { nearest } from '../../../src/base/input/suggestions.ts'
@@ -65,38 +65,32 @@ export function enforcementWarnings(
 ): Finding[] {
   const first = eachDocument(documents).find((each) => isRestricted(state, each))
   if (first === undefined) return []
-  return hostWarnings(state).map((reason) => ({ ...reason, kind: first.kind, name: first.name }))
-}
-
-/** Of the documents of teams whose tasks the rules do not restrict. */
-export function exemptionWarnings(state: Core, documents: WorkloadDocuments): Finding[] {
-  return eachDocument(documents).flatMap((each) =>
-    senderWarnings(state, each).map((reason) => ({ ...reason, kind: each.kind, name: each.name })),
-  )
-}
-
-function hostWarnings({ surveyor }: PlacementState): Reason[] {
-  const infos = surveyor.last?.agents.map(({ agent_info }) => agent_info) ?? []
+  const { kind, name } = first
+  const infos = state.surveyor.last?.agents.map(({ agent_info }) => agent_info) ?? []
   return [...Map.groupBy(infos, lackOfPolicy)].flatMap(([lack, lacking]) => {
     if (lack === undefined) return []
     const hosts = [...new Set(lacking.map(({ hostname }) => hostname))].sort()
     const more = hosts.length > HOSTS_SHOWN ? ` and ${hosts.length - HOSTS_SHOWN} more` : ''
     const where = hosts.slice(0, HOSTS_SHOWN).join(', ') + more
     const message = `is open to all tasks on ${where}, where the rules between tasks are not enforced: ${lack}`
-    return because('RULES_NOT_ENFORCED', message, defined({ host: hosts[0] }))
+    return { code: 'RULES_NOT_ENFORCED', message, ...defined({ host: hosts[0] }), kind, name }
   })
 }
 
-function senderWarnings(state: Core, { name, document }: Described): Reason[] {
+/** Of the documents of teams whose tasks the rules do not restrict. */
+export function exemptionWarnings(state: Core, documents: WorkloadDocuments): Finding[] {
   const acls = state.rules.known
-  const team = teamOfName(state, acls, name)
-  if (acls === undefined || team === undefined || !hasSeveralTeams(acls)) return []
-  const [exemption] = sendersOf(document as ServiceDocument).flatMap(
-    (sender) => exemptionOf(acls, team, sender) ?? [],
-  )
-  if (exemption === undefined) return []
-  const message = `may reach the services of other teams: it runs ${exemption.how}. ${exemption.advice}`
-  return [because('RULES_NOT_ENFORCED', message)]
+  if (acls === undefined || !hasSeveralTeams(acls)) return []
+  return eachDocument(documents).flatMap(({ kind, name, document }) => {
+    const team = teamOfName(state, acls, name)
+    if (team === undefined) return []
+    const [exemption] = sendersOf(document as ServiceDocument).flatMap(
+      (sender) => exemptionOf(acls, team, sender) ?? [],
+    )
+    if (exemption === undefined) return []
+    const message = `may reach the services of other teams: it runs ${exemption.how}. ${exemption.advice}`
+    return { code: 'RULES_NOT_ENFORCED', message, kind, name }
+  })
 }
 
 /** Of a `reachable_from` that opens nothing. */

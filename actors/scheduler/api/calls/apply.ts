@@ -103,7 +103,11 @@ function apply(
   if (refusals[0] !== undefined) return err(withRefusals(invalid(refusals[0].message), refusals))
   const warnings = [
     ...formerDefaultWarnings(call),
-    ...warningsAbout(state, documents, all),
+    ...ownWarnings(state, documents, all),
+    ...sizeWarnings(state.data, documents),
+    ...ownerWarnings(state.data, documents),
+    ...reachabilityWarnings(state, documents),
+    ...groupWarnings(state.placement, documents, all),
     ...unfitWarnings(state, documents),
     ...roomWarnings(state, documents, all, plan),
     ...(plan ? enforcementWarnings(state.placement, documents) : []),
@@ -152,12 +156,12 @@ function noteSource(
   saveWorkload(state, workload)
 }
 
-function warningsAbout(
+function ownWarnings(
   state: SchedulerState,
   documents: WorkloadDocuments,
   changes: readonly Change[],
 ): Finding[] {
-  const own = changes.flatMap(({ summary: { kind, name, change }, warnings }) => {
+  return changes.flatMap(({ summary: { kind, name, change }, warnings }) => {
     const document = documents[kind][name] as ServiceDocument | JobDocument
     const all = [
       ...warnings,
@@ -167,14 +171,6 @@ function warningsAbout(
     ]
     return all.map((each) => ({ ...each, kind, name }))
   })
-  const ofGroups = groupWarnings(state.placement, documents, changes)
-  return [
-    ...own,
-    ...sizeWarnings(state.data, documents),
-    ...ownerWarnings(state.data, documents),
-    ...reachabilityWarnings(state, documents),
-    ...ofGroups,
-  ]
 }
 
 function roomWarnings(
