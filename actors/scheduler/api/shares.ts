@@ -18,7 +18,7 @@ import { differences } from '../../../src/workloads/differences.ts'
 import { hasNamedPorts } from '../../../src/workloads/network.ts'
 import { claimsOfService } from '../../../src/workloads/route-claims.ts'
 import type { JobDocument, ServiceDocument } from '../../../src/workloads/spec.ts'
-import { mountsIn } from '../../../src/workloads/uses.ts'
+import { eachDocument, mountsIn } from '../../../src/workloads/uses.ts'
 import { conflict } from '../core/reasons.ts'
 import { rolesOfName } from '../core/roles.ts'
 import type { Core } from '../core/state.ts'
@@ -129,10 +129,7 @@ const documents: Kind = {
         return [
           ...growth(service, (name) => serviceOf(state, name)?.document?.document),
           ...growth(job, (name) => jobOf(state, name)?.document.document),
-          ...[...storage].map((name) => [
-            name,
-            state.data.namedStorage.has(name) ? 0 : RECORD_BYTES,
-          ]),
+          ...[...storage.difference(state.data.namedStorage)].map((name) => [name, RECORD_BYTES]),
         ] as Amounts
       }
       case 'CREATE_STORAGE':
@@ -167,13 +164,11 @@ const documents: Kind = {
 const roles: Kind = {
   what: 'roles with services or jobs',
   capacity: () => ({ total: 998, reserved: 200 }),
-  held: (state) => onePerRole(state, namesOfWork(state)),
+  held: (state) => [...rolesOfWork(state)].map((role) => [`${role}/`, 1]),
   added(state, call) {
     if (call.type !== 'APPLY_WORK') return []
-    const { service, job } = documentsOf(call)
-    const known = new Set(namesOfWork(state).map((name) => roleOf(state, name)))
-    const names = [...Object.keys(service), ...Object.keys(job)]
-    return onePerRole(state, names).filter(([name]) => !known.has(roleOf(state, name)))
+    const wanted = eachDocument(documentsOf(call)).map(({ name }) => roleOf(state, name))
+    return [...new Set(wanted).difference(rolesOfWork(state))].map((role) => [`${role}/`, 1])
   },
   advice: () => 'Use a role that already has services or jobs.',
 }
@@ -338,17 +333,12 @@ function changedServices(
   return service && target ? [[name, documentOfVersion(service, target), count]] : []
 }
 
-function namesOfWork({ workloads }: Stores): string[] {
-  return [...workloads.values()].map(({ document }) => document.name)
+function rolesOfWork(state: Stores): Set<string> {
+  return new Set(state.workloads.values().map(({ document }) => roleOf(state, document.name)))
 }
 
 function roleOf(state: Stores, name: string): string {
   return rolesOfName(state.roles, name).main
-}
-
-function onePerRole(state: Stores, names: readonly string[]): Amounts {
-  const byRole = new Map(names.map((name) => [roleOf(state, name), name]))
-  return [...byRole.values()].map((name) => [name, 1])
 }
 
 function activeDocuments({ runs }: Job): JobDocument[] {
