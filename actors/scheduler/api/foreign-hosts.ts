@@ -20,7 +20,7 @@ import { type Service, versionOf } from '../services/service.ts'
 import type { ServicesState } from '../services/state.ts'
 import { sharedPorts } from '../services/traffic/unserved.ts'
 import { revertTarget } from '../services/updates/versions.ts'
-import { servicesOf } from '../services/workload.ts'
+import { serviceOf, servicesOf } from '../services/workload.ts'
 import type { Caller } from './handlers.ts'
 import { documentsOf } from './namespaces.ts'
 
@@ -131,10 +131,9 @@ function partlyRouted(
 
 /** Whether `foreignHostIn` needs a survey of the agents. */
 export function addsPorts(state: ServicesState, call: WorkCall): boolean {
-  const wanted = Object.entries(wantedBy(state, call))
-  if (wanted.length === 0) return false
-  const services = servicesOf(state)
-  return wanted.some(([name, each]) => newPorts(services.get(name)?.document, each).length > 0)
+  return Object.entries(wantedBy(state, call)).some(
+    ([name, each]) => newPorts(serviceOf(state, name)?.document.document, each).length > 0,
+  )
 }
 
 function refusalOfPorts(
@@ -211,7 +210,7 @@ export function wantedBy(
   if (call.type === 'APPLY_WORK') return documentsOf(call).service
   if (call.type !== 'REVERT_SERVICE') return {}
   const { name, version } = call.revert_service
-  const service = servicesOf(state).get(name)
+  const service = serviceOf(state, name)?.document
   return { [name]: service && revertTarget(service, version)?.settings }
 }
 
