@@ -8,12 +8,12 @@ import { doubtAbout } from './explain.ts'
 import { holdersOfTask, removedTasksOn } from './mounts.ts'
 import { heldByRestores } from './restores.ts'
 import type { DataState } from './state.ts'
-import { type Holder, isSameHolder } from './subjects.ts'
+import { type Holder, includesHolder } from './subjects.ts'
 import { partsOf } from './transfer.ts'
 
 /** All claims on these volumes. Tasks' claims come last, because they end by themselves. */
 export function claimsOn(state: DataState, holders: readonly Holder[]): Claim[] {
-  const isAsked = (holder: Holder) => holders.some((each) => isSameHolder(each, holder))
+  const isAsked = (holder: Holder) => includesHolder(holders, holder)
   return [
     ...transferClaims(state).filter(({ holder }) => isAsked(holder)),
     ...holders.flatMap((holder) => state.doubts?.claimsOn(holder) ?? []),

@@ -1,21 +1,18 @@
 /** What the restores of services (restore.ts) mean for tasks, transfers and the state of a service. */
 import type { ReplacedData, Unrestored, WorkRestore } from '../../../protocol/work/index.ts'
-import type { LaunchHook, VolumeBinding } from '../core/groups.ts'
+import type { LaunchHook } from '../core/groups.ts'
 import { servicePrefix } from '../core/workload.ts'
 import { bindingOf } from './holders.ts'
 import { holdersOfTask } from './mounts.ts'
 import type { LostData, OpenRestore, Replaced, Snapshot, Swap } from './restore.ts'
 import type { DataState } from './state.ts'
-import { type Holder, isSameHolder } from './subjects.ts'
+import { type Data, type Holder, includesHolder, isSameHolder } from './subjects.ts'
 
 /** Longer than any restore. Failures of a health check count as soon as it has passed once. */
 const GRACE_SECONDS = 86_400
 
 /** Snapshots go with their volumes, so they count only while their holder has those. */
-export function isCurrent(
-  state: DataState,
-  { holder, binding }: { readonly holder: Holder; readonly binding: VolumeBinding },
-): boolean {
+export function isCurrent(state: DataState, { holder, binding }: Data): boolean {
   return bindingOf(state, holder)?.id === binding.id
 }
 
@@ -48,8 +45,7 @@ export function restorerOf(
   holders: readonly Holder[],
   except?: string,
 ): string | undefined {
-  const isAsked = (swap: Swap) =>
-    holders.some((holder) => isSameHolder(holder, swap.holder)) && isCurrent(state, swap)
+  const isAsked = (swap: Swap) => includesHolder(holders, swap.holder) && isCurrent(state, swap)
   return [...state.restores.values()].find(
     ({ record: { open, reverts }, isWaiting }) =>
       (open !== undefined && open.id !== except && open.swaps.some(isAsked)) ||
@@ -62,8 +58,7 @@ export function restorerOf(
 export function usableSnapshots(state: DataState, name: string, data: Replaced): Snapshot[] {
   const template = state.workloads.get(servicePrefix + name)?.templateToLaunch()
   const mounted = template === undefined ? [] : holdersOfTask(name, template, 0)
-  const isUsed = (holder: Holder) =>
-    'service' in holder || mounted.some((each) => isSameHolder(each, holder))
+  const isUsed = (holder: Holder) => 'service' in holder || includesHolder(mounted, holder)
   return data.snapshots.filter((each) => isCurrent(state, each) && isUsed(each.holder))
 }
 

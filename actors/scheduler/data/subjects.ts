@@ -46,6 +46,10 @@ export function isSameHolder(a: Holder, b: Holder): boolean {
   return commandFor('', a) === commandFor('', b)
 }
 
+export function includesHolder(all: readonly Holder[], holder: Holder): boolean {
+  return all.some((each) => isSameHolder(each, holder))
+}
+
 /** The beginning of the ids of its bindings. */
 export function bindingPrefixOf(holder: Holder): string {
   return 'storage' in holder

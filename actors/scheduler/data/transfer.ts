@@ -5,7 +5,7 @@
 
 import type { WorkTransfer } from '../../../protocol/work/index.ts'
 import type { VolumeBinding } from '../core/groups.ts'
-import { type Holder, isSameHolder } from './subjects.ts'
+import { type Holder, includesHolder } from './subjects.ts'
 
 export const transferPrefix = 'transfer/'
 
@@ -72,6 +72,10 @@ export function subjectOf(record: TransferRecord): Holder {
   return partsOf(record)[0] as Holder
 }
 
+export function isUnderWay({ record: { phase } }: Transfer): boolean {
+  return phase !== 'cleaning' && phase !== 'ended'
+}
+
 /** Whether its new data replaces the contents of the present volumes. */
 export function isInPlace(record: TransferRecord): boolean {
   return partsOf(record).every(({ source, target }) => target?.id === source?.id)
@@ -82,6 +86,6 @@ export function transfersWith(
   holders: readonly Holder[],
 ): Transfer[] {
   return [...all.values()].filter(({ record }) =>
-    partsOf(record).some((part) => holders.some((holder) => isSameHolder(part, holder))),
+    partsOf(record).some((part) => includesHolder(holders, part)),
   )
 }

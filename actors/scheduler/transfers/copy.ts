@@ -20,7 +20,7 @@ import { transferClaims } from '../data/claims.ts'
 import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
 import type { Snapshot, Swap } from '../data/restore.ts'
 import type { DataState } from '../data/state.ts'
-import { type Holder, type Host, holderText, isSameHolder } from '../data/subjects.ts'
+import { type Holder, type Host, holderText, includesHolder } from '../data/subjects.ts'
 import { isInPlace, partsOf, subjectOf, type Transfer } from '../data/transfer.ts'
 import { volumeIds } from '../data/volumes/on-agents.ts'
 import { noteLeft } from '../data/volumes/unused.ts'
@@ -336,11 +336,8 @@ export class Copy {
     yield* this.#call(writer, MakeSnapshots, { id, volumes, name, of: 'written', check: true })
     this.#check()
     // The instances of a service share its named storage.
-    open.swaps.push(
-      ...swaps.filter(
-        (swap) => !open.swaps.some(({ holder }) => isSameHolder(holder, swap.holder)),
-      ),
-    )
+    const known = open.swaps.map(({ holder }) => holder)
+    open.swaps.push(...swaps.filter(({ holder }) => !includesHolder(known, holder)))
     yield* waitFor((resume) => saveRestore(state, restore, [], resume))
     yield* this.#call(writer, MakeSnapshots, { id, volumes, name, of: 'written' })
     const fresh = sideOf(
@@ -364,7 +361,7 @@ export class Copy {
     const isOther = ({ holder }: TransferClaim) =>
       'service' in holder &&
       holder.service === service &&
-      !partsOf(transfer.record).some((part) => isSameHolder(part, holder))
+      !includesHolder(partsOf(transfer.record), holder)
     const others = () => transferClaims(state).filter(isOther)
     yield* this.#until(() => others().length === 0 || !this.#isRunning())
     setHeld(state, transfer, true)
@@ -392,7 +389,7 @@ export class Copy {
     const parts = partsOf(record)
     if (record.kind === 'move') {
       const added = holdersFor(state, 'move', subjectOf(record)).find(
-        (holder) => !parts.some((part) => isSameHolder(part, holder)),
+        (holder) => !includesHolder(parts, holder),
       )
       if (added !== undefined)
         throw new TransferFailure(

@@ -15,9 +15,17 @@ import { explainClaim } from '../data/explain.ts'
 import { bindingOf, tasksOfHolders } from '../data/holders.ts'
 import { lostDataOf, restorerOf } from '../data/restores.ts'
 import { addTransfer, type DataState, removeTransfer } from '../data/state.ts'
-import { type Data, type Holder, isSameHolder, nameOf, titleOf } from '../data/subjects.ts'
+import {
+  type Data,
+  type Holder,
+  includesHolder,
+  isSameHolder,
+  nameOf,
+  titleOf,
+} from '../data/subjects.ts'
 import {
   isInPlace,
+  isUnderWay,
   partsOf,
   subjectOf,
   type Transfer,
@@ -134,7 +142,7 @@ export function startTransfer(
 /** The command of an interrupted restore may be dead, and its provisional volumes still there. */
 function* leaveProvisional(state: DataState, transfer: Transfer): Steps {
   const parts = partsOf(transfer.record)
-  const isMeant = ({ holder }: Data) => parts.some((part) => isSameHolder(part, holder))
+  const isMeant = ({ holder }: Data) => includesHolder(parts, holder)
   for (const restore of state.restores.values())
     revertProvisional(state, restore, isMeant, `a transfer (${transfer.record.kind}) has begun`)
   for (; parts.some((part) => lostDataOf(state, part)); yield* pause(state.cx, PAUSE_MS)) {
@@ -181,10 +189,6 @@ export function continueTransfer(
   const result = exchange(transfer, call)
   if (result.exchanged || transfer.record.phase === 'ended') then(result)
   else onChange(cx, transfer, WAIT_MS, () => then(exchange(transfer, call)))
-}
-
-function isUnderWay({ record: { phase } }: Transfer): boolean {
-  return phase !== 'cleaning' && phase !== 'ended'
 }
 
 function refusalOf(

@@ -12,7 +12,7 @@ import type { Member } from '../data/colocation.ts'
 import { splitText } from '../data/explain.ts'
 import { bindingOf, declaredSizes } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
-import { holderText, isSameHolder, onlyHostOf, titleOf } from '../data/subjects.ts'
+import { holderText, includesHolder, onlyHostOf, titleOf } from '../data/subjects.ts'
 import {
   type Part,
   partsOf,
@@ -144,7 +144,7 @@ function groupHostOf(
   const others = (colocationOf(state, subjectOf(record))?.data ?? []).flatMap(
     ({ holder, binding }) => {
       const agent = agentOf(agents, binding)
-      const isLeft = agent?.active && !parts.some((part) => isSameHolder(part, holder))
+      const isLeft = agent?.active && !includesHolder(parts, holder)
       return isLeft ? { holder, binding, id: idOf(agent) } : []
     },
   )

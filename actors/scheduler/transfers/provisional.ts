@@ -15,8 +15,8 @@ import type { LostData, Restore } from '../data/restore.ts'
 import { lostDataOf } from '../data/restores.ts'
 import { setRetainedVolumes } from '../data/retained.ts'
 import { addRestore, addTransfer, type DataState } from '../data/state.ts'
-import { type Data, type Holder, isSameHolder, titleOf } from '../data/subjects.ts'
-import { type TransferRecord, transfersWith } from '../data/transfer.ts'
+import { type Data, type Holder, includesHolder, titleOf } from '../data/subjects.ts'
+import { isUnderWay, type TransferRecord, transfersWith } from '../data/transfer.ts'
 import { volumesOn } from '../data/volumes/on-agents.ts'
 import { serviceOf } from '../services/workload.ts'
 import { cleanUp } from './cleanup.ts'
@@ -85,9 +85,7 @@ export function startProvisional(
 function obstacleOf(state: DataState, holder: Holder): string | undefined {
   const [task] = tasksOfHolders(state, [holder])
   if (task !== undefined) return `the task ${task.task_id} still has the data of ${titleOf(holder)}`
-  const isCopied = transfersWith(state.transfers, [holder]).some(
-    ({ record: { phase } }) => phase !== 'cleaning' && phase !== 'ended',
-  )
+  const isCopied = transfersWith(state.transfers, [holder]).some(isUnderWay)
   return isCopied ? `the data of ${titleOf(holder)} is being copied` : undefined
 }
 
@@ -218,7 +216,7 @@ export function endProvisional(
   holders: readonly Holder[],
   then: () => void,
 ): void {
-  const isMeant = ({ holder }: Data) => holders.some((each) => isSameHolder(each, holder))
+  const isMeant = ({ holder }: Data) => includesHolder(holders, holder)
   const end = (restore: Restore, done: () => void) => {
     const { record } = restore
     const ended = record.lost?.filter(isMeant) ?? []

@@ -12,7 +12,7 @@ import type { OpenRestore } from '../data/restore.ts'
 import { restorerOf } from '../data/restores.ts'
 import type { DataState } from '../data/state.ts'
 import { type Data, type Holder, isSameHolder, titleOf } from '../data/subjects.ts'
-import { transfersWith } from '../data/transfer.ts'
+import { isUnderWay, transfersWith } from '../data/transfer.ts'
 import { agentOf, presentOn } from '../data/volumes/on-agents.ts'
 import { isGlobal } from '../services/global.ts'
 import { indexesOf } from '../services/scaling/indexes.ts'
@@ -64,7 +64,7 @@ export function requireUndisturbed(
   const other = restorerOf(state, holders, id)
   if (other !== undefined) throw new TransferFailure(`a restore of ${other} is under way`)
   const transfer = transfersWith(state.transfers, holders).find(
-    ({ record: { kind, phase } }) => kind !== 'save' && phase !== 'cleaning' && phase !== 'ended',
+    (each) => each.record.kind !== 'save' && isUnderWay(each),
   )
   if (transfer !== undefined)
     throw new TransferFailure(`a transfer (${transfer.record.kind}) of its data is under way`)
