@@ -41,6 +41,7 @@ import {
   saveRecord,
   setHeld,
   TransferFailure,
+  tasksToAwait,
   waitFor,
 } from './steps.ts'
 import {
@@ -366,12 +367,7 @@ export class Copy {
     yield* this.#until(() => others().length === 0 || !this.#isRunning())
     setHeld(state, transfer, true)
     if (this.#isRunning()) enter(transfer, 'stopping')
-    yield* this.#until(() => {
-      const own = tasksOfHolders(state, partsOf(transfer.record))
-      const lost = own.find((task) => task.state === 'unreachable')
-      if (lost !== undefined) throw new TransferFailure(`${lost.host} does not answer`)
-      return own.length === 0
-    })
+    yield* this.#until(() => tasksToAwait(state, partsOf(transfer.record)).length === 0)
   }
 
   *#switch(side: Side): Steps {

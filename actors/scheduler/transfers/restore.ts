@@ -244,7 +244,7 @@ export function discardReplaced({ record }: Restore, data: Replaced): void {
   record.garbage.push(...data.snapshots)
 }
 
-function snapshotOf({ holder, binding }: Data, name: string): Snapshot {
+export function snapshotOf({ holder, binding }: Data, name: string): Snapshot {
   return { holder, binding, name }
 }
 

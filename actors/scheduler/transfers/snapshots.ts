@@ -13,7 +13,7 @@ import { invariant } from '../../../src/base/invariant.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { type StoredRecord, storedUnder } from '../core/store.ts'
 import { idOf } from '../core/survey.ts'
-import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
+import { bindingOf, tasksOfHolders } from '../data/holders.ts'
 import {
   type OpenRestore,
   type Restore,
@@ -36,6 +36,7 @@ import {
   reserveOf,
   revert,
   saveRestore,
+  snapshotOf,
   swapOf,
   transfersOf,
 } from './restore.ts'
@@ -48,9 +49,10 @@ import {
   runSteps,
   type Steps,
   TransferFailure,
+  tasksToAwait,
   waitFor,
 } from './steps.ts'
-import { PAUSE_MS } from './switch.ts'
+import { forgetFailures, PAUSE_MS } from './switch.ts'
 
 /** Between attempts to reach an agent that is away. */
 const REVERT_AGAIN_MS = 2000
@@ -177,7 +179,7 @@ class Switch {
     this.#check()
     open.phase = 'switching'
     yield* save(state, restore, open.swaps)
-    yield* this.#awaitStop()
+    while (tasksToAwait(state, holdersOf(open)).length > 0) yield* this.#pause()
     if (loads) yield* this.#orInPlace(this.#makeSnapshots(false))
     for (const { take, keep, ...data } of open.swaps) {
       // A leader that has lost its place must not undo its successor's revert.
@@ -217,22 +219,10 @@ class Switch {
       const need = open.source === 'state' ? 'its state needs' : 'it asks for'
       if (open.is_empty) throw new TransferFailure(`${need} empty storage, but ${error.message}`)
       const { swaps } = open
-      restore.record.garbage.push(
-        ...swaps.map(({ take: name, keep: _, ...data }) => ({ ...data, name })),
-      )
+      restore.record.garbage.push(...swaps.map((swap) => snapshotOf(swap, swap.take)))
       Object.assign(open, { swaps: [], in_place: true })
       open.notes.push(`warning: it is restored in place, with no way back: ${error.message}`)
       yield* save(this.#state, restore, swaps)
-    }
-  }
-
-  *#awaitStop(): Steps {
-    const holders = holdersOf(this.#open)
-    for (; ; yield* this.#pause()) {
-      const tasks = tasksOfHolders(this.#state, holders)
-      const lost = tasks.find((task) => task.state === 'unreachable')
-      if (lost !== undefined) throw new TransferFailure(`${lost.host} does not answer`)
-      if (tasks.length === 0) return
     }
   }
 
@@ -278,13 +268,6 @@ function holdersOf({ swaps }: OpenRestore): Holder[] {
 /** An agent takes the calls with one id in turn. The names of snapshots begin with their restore's id. */
 function copyIdOf(name: string): string {
   return name.replace(/-(?:new|replaced|reserve)$/, '')
-}
-
-/** Its earlier failures were on other data, so they must not delay its start. */
-function* forgetFailures(state: DataState, data: Data): Steps {
-  const binding = bindingOf(state, data.holder)
-  if (binding?.id === data.binding.id)
-    yield* waitFor((resume) => setBinding(state, data.holder, binding, resume))
 }
 
 function* revertSwaps(state: DataState, restore: Restore): Steps {

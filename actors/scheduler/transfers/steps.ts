@@ -12,8 +12,10 @@ import { type Addressee, ask } from '../core/requests.ts'
 import { type Core, scheduleEvaluation } from '../core/state.ts'
 import type { Surveyed, SurveyedAgent } from '../core/survey.ts'
 import { markDirty } from '../core/tables.ts'
-import { usersOf } from '../data/holders.ts'
+import type { TaskRecord } from '../core/task-records.ts'
+import { tasksOfHolders, usersOf } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
+import type { Holder } from '../data/subjects.ts'
 import { partsOf, type Transfer, type TransferRecord, transferPrefix } from '../data/transfer.ts'
 import { isGlobal } from '../services/global.ts'
 import { serviceOf } from '../services/workload.ts'
@@ -83,6 +85,14 @@ export function* listAgents({
     surveyor.read({ notBeforeMs: cx.monotonic() }, resume),
   )
   return survey.ok ? ok(survey.value.registered) : survey
+}
+
+/** The tasks that must end before the data can change. @throws TransferFailure if one is unreachable */
+export function tasksToAwait(state: DataState, holders: readonly Holder[]): TaskRecord[] {
+  const tasks = tasksOfHolders(state, holders)
+  const lost = tasks.find((task) => task.state === 'unreachable')
+  if (lost !== undefined) throw new TransferFailure(`${lost.host} does not answer`)
+  return tasks
 }
 
 export function* saveRecord(state: DataState, { record }: Transfer): Steps {

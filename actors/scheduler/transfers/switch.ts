@@ -6,7 +6,7 @@ import { afterEach } from '../core/state.ts'
 import { idOf } from '../core/survey.ts'
 import { bindingOf, setBinding } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
-import type { Host } from '../data/subjects.ts'
+import type { Data, Host } from '../data/subjects.ts'
 import { type Part, partsOf, type Transfer, type TransferRecord } from '../data/transfer.ts'
 import { volumeId } from '../data/volumes/bindings.ts'
 import { agentOf } from '../data/volumes/on-agents.ts'
@@ -69,12 +69,16 @@ export function* switchInPlace(state: DataState, { record }: Transfer): Steps {
     const found = agents?.ok ? agentOf(agents.value, parts[0]?.target as VolumeBinding) : undefined
     if (found !== undefined) agent = idOf(found)
   }
-  for (const part of parts) {
-    const present = bindingOf(state, part)
-    // It may have been given other volumes during the last request.
-    if (present !== undefined && present.id === part.target?.id)
-      yield* waitFor((resume) => setBinding(state, part, present, resume))
-  }
+  for (const holder of parts)
+    yield* forgetFailures(state, { holder, binding: holder.target as VolumeBinding })
+}
+
+/** Its earlier failures were on other data, so they must not delay its start. */
+export function* forgetFailures(state: DataState, data: Data): Steps {
+  const binding = bindingOf(state, data.holder)
+  // It may have been given other volumes during the last request.
+  if (binding?.id === data.binding.id)
+    yield* waitFor((resume) => setBinding(state, data.holder, binding, resume))
 }
 
 /** Gives each part its new volumes. */
