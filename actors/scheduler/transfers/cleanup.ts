@@ -97,7 +97,7 @@ function* remove(
   )
   if (resources?.length)
     yield* request(cx, {}, UnreserveResources, { unreserve_resources: { agent_id, resources } })
-  const { homes: labels = [], volumes: ids = [] } = closed.ok ? closed.value : {}
+  const { homes: labels = [], volumes: ids = [] } = closed.value
   const isOnAgent =
     labels.includes(binding.id) || Object.values(volumeIds(binding)).some((id) => ids.includes(id))
   return !isOnAgent && volumes.length === 0 && !resources?.length

@@ -320,20 +320,17 @@ function* collect(state: DataState, restore: Restore): Steps {
     const isReverting = record.reverts.some((swap) => isSameHolder(swap.holder, holder))
     if (isReverting || transfersOf(state, id).length > 0) continue
     yield* waitFor((resume) => state.records.whenWritten(restorePrefix + record.name, resume))
-    const outcome = yield* attempt(
-      state,
-      snapshot,
-      function* (agent, volumes) {
-        invariant(!isNeeded(record, snapshot), 'nothing needs a snapshot that is deleted')
-        // A large tree takes long, and the calls of an open restore must not wait for it.
-        const own = `${id}-removal`
-        return (
-          (yield* succeeds(state, agent, RemoveSnapshots, { id: own, volumes, name })) &&
-          (yield* succeeds(state, agent, CloseVolumes, { id: own }))
-        )
-      },
-      id,
-    )
+    const outcome = yield* attempt(state, snapshot, function* (agent, volumes) {
+      // The copy that makes the snapshot must end first.
+      if (!(yield* succeeds(state, agent, CloseVolumes, { id }))) return false
+      invariant(!isNeeded(record, snapshot), 'nothing needs a snapshot that is deleted')
+      // A large tree takes long, and the calls of an open restore must not wait for it.
+      const own = `${id}-removal`
+      return (
+        (yield* succeeds(state, agent, RemoveSnapshots, { id: own, volumes, name })) &&
+        (yield* succeeds(state, agent, CloseVolumes, { id: own }))
+      )
+    })
     if (outcome !== 'done') continue
     record.garbage = record.garbage.filter((each) => each !== snapshot)
     yield* save(state, restore)
@@ -350,15 +347,11 @@ function isNeeded({ open, reverts, replaced }: RestoreRecord, { holder, name }: 
   )
 }
 
-/**
- * Acts on the volumes that are left of some data. There is nothing to do if its holder has given them up.
- * @param closes the id of a copy that must end first
- */
+/** Acts on the volumes that are left of some data. There is nothing to do if its holder has given them up. */
 function* attempt(
   state: DataState,
   data: Data,
   act: (agent: string, volumes: Record<string, string>) => Steps<boolean>,
-  closes?: string,
 ): Steps<'done' | 'again' | 'away'> {
   if (!isCurrent(state, data))
     return lostDataOf(state, data.holder)?.binding.id === data.binding.id ? 'away' : 'done'
@@ -366,9 +359,8 @@ function* attempt(
   if (!agents.ok) return 'again'
   const found = agentOf(agents.value, data.binding)
   if (found === undefined) return 'away'
-  const [agent, volumes] = [idOf(found), volumeIds(presentOn(found, data.binding))]
-  if (closes && !(yield* succeeds(state, agent, CloseVolumes, { id: closes }))) return 'again'
-  return (yield* act(agent, volumes)) ? 'done' : 'again'
+  const volumes = volumeIds(presentOn(found, data.binding))
+  return (yield* act(idOf(found), volumes)) ? 'done' : 'again'
 }
 
 function* succeeds<M extends Message>(
