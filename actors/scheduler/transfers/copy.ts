@@ -104,7 +104,8 @@ export class Copy {
     const reader = record.kind === 'restore' ? undefined : yield* this.#open('read')
     const writer = yield* this.#open('write')
     enter(transfer, 'copying')
-    if (reader !== undefined && this.#order.keepsRunning) yield* this.#pass(reader, writer, 'only')
+    if (reader !== undefined && this.#order.kind === 'save_running')
+      yield* this.#pass(reader, writer, 'only')
     else if (reader !== undefined) {
       for (let pass = 0; pass < LIVE_PASSES && this.#isRunning(); pass++)
         yield* this.#pass(reader, writer, 'live')

@@ -74,8 +74,7 @@ export function startTransfer(
   request: TransferRequest,
   { request_id, by, ...rights }: Asker,
 ): Result<Transfer, Failure> {
-  const { name, index, to, volumes, volume, named_storage, chown, restore } = request
-  const keepsRunning = request.kind === 'save_running'
+  const { name, index, named_storage, chown, restore } = request
   const kind = request.kind === 'save_running' ? 'save' : request.kind
   if ((kind === 'chown') !== (chown !== undefined))
     return err(invalid('chown: must be given with the kind chown, and with no other'))
@@ -115,15 +114,6 @@ export function startTransfer(
   }
   const transfer = addTransfer(state, record, cx.monotonic())
   const workload = named_storage ? undefined : serviceOf(state, name)
-  const order = {
-    to,
-    volume,
-    keepsRunning,
-    only: kind === 'save' ? request.only : undefined,
-    chown,
-    volumes: kind === 'restore' ? (volumes ?? {}) : undefined,
-    ...rights,
-  }
   function* work(): Steps {
     if (kind === 'adopt' || (kind === 'restore' && restore === undefined))
       yield* leaveProvisional(state, transfer)
@@ -133,7 +123,7 @@ export function startTransfer(
     )
     while (before.some(({ record }) => record.phase !== 'ended') && cx.monotonic() < endMs)
       yield* pause(cx, 100)
-    yield* new Copy(state, transfer, workload, order).run()
+    yield* new Copy(state, transfer, workload, { ...request, ...rights }).run()
   }
   runSteps(carryOut(state, transfer, work()))
   return ok(transfer)

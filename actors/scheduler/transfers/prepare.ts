@@ -28,16 +28,8 @@ import { request, type Steps, saveRecord, TransferFailure } from './steps.ts'
 
 const LISTED_MAX = 5
 
-/** The parts of the call that no later leader needs. */
-export interface Order {
-  readonly to?: string | undefined
-  readonly volume?: string | undefined
-  readonly volumes?: Readonly<Record<string, number>> | undefined
-  /** A save that stops no task. */
-  readonly keepsRunning: boolean
-  /** The volumes that a save reads. Default: all. */
-  readonly only?: readonly string[] | undefined
-  readonly chown: TransferRequest['chown']
+/** The call, and the rights of its caller. No later leader needs them. */
+export interface Order extends TransferRequest {
   /** The caller has the rights of root. */
   readonly isTrusted: boolean
   /** The quota of its team applies to the new volumes. */
@@ -53,14 +45,15 @@ export function partsWithStorage(state: DataState, record: TransferRecord): Part
 export function* prepare(state: DataState, transfer: Transfer, order: Order): Steps<boolean> {
   const { record } = transfer
   const { kind } = record
+  const selected = kind === 'save' ? order.only : undefined
   const isWanted = (part: Part, folder: string) =>
-    order.only?.includes(folderIn(record, part, folder)) ?? true
+    selected?.includes(folderIn(record, part, folder)) ?? true
   const hasWanted = (part: Part) =>
     bindingOf(state, part)?.used === true &&
     Object.keys(declaredSizes(state, part)).some((folder) => isWanted(part, folder))
-  const parts = partsWithStorage(state, record).filter((part) => !order.only || hasWanted(part))
+  const parts = partsWithStorage(state, record).filter((part) => !selected || hasWanted(part))
   if (parts.length === 0)
-    throw new TransferFailure(`${order.only ? 'it' : 'its group'} has no data yet`, 'NOT_FOUND')
+    throw new TransferFailure(`${selected ? 'it' : 'its group'} has no data yet`, 'NOT_FOUND')
   const agents = yield* agentsNow(state)
   for (const part of parts) {
     const source = yield* findSource(state, record, part, agents)
@@ -161,8 +154,9 @@ function wantedFor(
   state: DataState,
   record: TransferRecord,
   parts: readonly Part[],
-  { volumes: given, isTrusted }: Order,
+  { volumes = {}, isTrusted }: Order,
 ): WantedVolumes[] {
+  const given = record.kind === 'restore' ? volumes : undefined
   // The service may have changed since its backup.
   const isPartOfRestore = record.restore !== undefined
   const unknown = new Set(Object.keys(given ?? {}))
