@@ -37,8 +37,13 @@ const SESSION_ACTIONS = [
   'attach_containers_output',
 ] as const
 
-/** Ends a round, with what went wrong in it. */
-type Done = (problem?: string) => void
+/** One question for the demand, and the change that follows. */
+interface Round {
+  readonly workload: ServiceWorkload
+  readonly demand: Demand
+  /** Ends it, with what went wrong. */
+  readonly done: (problem?: string) => void
+}
 
 /** Begins to ask for the demand if the document says so, and ends when it no longer does. */
 export function followDemand(state: ServicesState, workload: ServiceWorkload): void {
@@ -48,12 +53,15 @@ export function followDemand(state: ServicesState, workload: ServiceWorkload): v
   workload.demand = demand
   const round = () => {
     const scale = scaleOf(state, workload)
-    if (scale === undefined) workload.demand = undefined
-    else
-      askForDemand(state, workload, demand, (problem) => {
-        report(state, workload.document.name, demand, problem)
-        state.cx.after(timer, timesOf(scale).intervalMs, round)
-      })
+    if (scale === undefined) {
+      workload.demand = undefined
+      return
+    }
+    const done = (problem?: string) => {
+      report(state, workload.document.name, demand, problem)
+      state.cx.after(timer, timesOf(scale).intervalMs, round)
+    }
+    askForDemand(state, { workload, demand, done })
   }
   state.cx.after(timer, 0, round)
 }
@@ -73,12 +81,8 @@ function recordMembership(state: ServicesState, workload: ServiceWorkload): void
   saveWorkload(state, workload)
 }
 
-function askForDemand(
-  state: ServicesState,
-  workload: ServiceWorkload,
-  demand: Demand,
-  done: Done,
-): void {
+function askForDemand(state: ServicesState, round: Round): void {
+  const { workload, demand, done } = round
   recordMembership(state, workload)
   run(state, workload.document, 'demand', {}, '', (output) => {
     const scale = scaleOf(state, workload)
@@ -97,36 +101,25 @@ function askForDemand(
     const wanted = Math.min(scale.max, steady)
     const least = enoughFor(demand.estimates, nowMs, giveBackAfterMs)
     demand.wanted = Math.min(answer.value, 2 ** 32 - 1)
-    if (least >= wanted) return resize(state, workload, demand, wanted, done)
+    if (least >= wanted) return resize(state, round, wanted)
     doesAnotherRoleWait(state.placement, name, (waits) => {
       // Somebody may have changed the service while the master was asked.
       if (scaleOf(state, workload) !== scale || workload.document.count !== count) done()
-      else resize(state, workload, demand, waits ? least : wanted, done)
+      else resize(state, round, waits ? least : wanted)
     })
   })
 }
 
-function resize(
-  state: ServicesState,
-  workload: ServiceWorkload,
-  demand: Demand,
-  wanted: number,
-  done: Done,
-): void {
+function resize(state: ServicesState, round: Round, wanted: number): void {
+  const { workload, done } = round
   const { count, document } = workload.document
   if (wanted < count && document.scale?.retire !== undefined)
-    return void shrink(state, workload, demand, wanted, done)
+    return void shrink(state, round, wanted)
   if (wanted !== count) change(state, workload, (service) => setCount(service, wanted))
   done()
 }
 
-function shrink(
-  state: ServicesState,
-  workload: ServiceWorkload,
-  demand: Demand,
-  wanted: number,
-  done: Done,
-): void {
+function shrink(state: ServicesState, { workload, demand, done }: Round, wanted: number): void {
   const { document: service } = workload
   const vacant = vacantIndexes(service).slice(0, service.count - wanted)
   if (vacant.length > 0) change(state, workload, () => dropInstances(service, vacant))
