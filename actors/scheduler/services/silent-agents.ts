@@ -23,10 +23,15 @@ export class SilentAgents {
     this.#core = core
   }
 
-  whenFresh(then: () => void): void {
+  get isFresh(): boolean {
     const { cx, tasks } = this.#core
-    const isFresh = tasks.size === 0 || cx.monotonic() - this.#askedMs < FRESH_MS
-    if (isFresh && this.#readers.length === 0) return void then()
+    const isRecent = tasks.size === 0 || cx.monotonic() - this.#askedMs < FRESH_MS
+    return isRecent && this.#readers.length === 0
+  }
+
+  whenFresh(then: () => void): void {
+    const { cx } = this.#core
+    if (this.isFresh) return void then()
     if (this.#readers.push(then) > 1) return
     this.#askedMs = cx.monotonic()
     const end = () => {

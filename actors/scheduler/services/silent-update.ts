@@ -19,17 +19,11 @@ export function awaitsSilentAgents(
   const members = service.members.filter((task) => task.state !== 'unreachable')
   const isReplaced = members.length > 0 && members.every(({ version }) => version === target)
   if (!isReplaced || !hasNeededInstances(service, state.cx.now())) return false
-  let phase: 'asking' | 'fresh' | 'waiting' = 'asking'
-  state.silentAgents.whenFresh(() => {
-    if (phase === 'waiting') {
-      markDirty(state, record)
-      scheduleEvaluation(state)
-    }
-    phase = 'fresh'
+  const { silentAgents } = state
+  if (silentAgents.isFresh) return members.every(({ agent_id }) => silentAgents.ids.has(agent_id))
+  silentAgents.whenFresh(() => {
+    markDirty(state, record)
+    scheduleEvaluation(state)
   })
-  if (phase === 'asking') {
-    phase = 'waiting'
-    return true
-  }
-  return members.every(({ agent_id }) => state.silentAgents.ids.has(agent_id))
+  return true
 }
