@@ -1,5 +1,7 @@
 /** Reads the files in which the nodes of services with a replicated state report to the scheduler. */
+
 import { ReadFile } from '../../../protocol/operator/index.ts'
+import { attempt } from '../../../src/base/attempt.ts'
 import { sandboxPath } from '../../../src/sandbox/task.ts'
 import { partsOf } from '../../../src/workloads/parts.ts'
 import { ask } from '../core/requests.ts'
@@ -30,14 +32,7 @@ export function readNodeFile(
   const sandbox = partsOf(template).length > 0 ? `${executor}/tasks/${task.task_id}` : executor
   const read_file = { path: `${sandbox}/${file}`, offset: 0, length }
   ask(cx, { agent: task.agent_id }, ReadFile, { read_file }, (answer) => {
-    if (answer?.ok) then(parse(answer.value.read_file.data))
+    if (!answer?.ok) return
+    then(attempt(() => JSON.parse(new TextDecoder().decode(answer.value.read_file.data))))
   })
-}
-
-function parse(data: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(data))
-  } catch {
-    return undefined
-  }
 }

@@ -1,9 +1,11 @@
 /** What the commands `demand` and `retire` of a service are told, and what their output means. Pure. */
+
 import { hostNameOf } from '../../../../protocol/domains.ts'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import { excerptOf } from '../exec.ts'
 import type { Service } from '../service.ts'
+import { addressOf } from '../traffic/peers.ts'
 import { indexesOf, removeIndexes } from './indexes.ts'
 
 export function parseDemand(output: string): Result<number> {
@@ -35,10 +37,7 @@ export function retirable(service: Service): TaskRecord[] {
 
 /** The line that `retire` reads about a task: its id, its name and its address. */
 export function lineOf(service: string, task: TaskRecord): string {
-  const { task_id, index, host, address = host, ports } = task
-  const [port] = Object.values(ports)
-  const ip = address.includes(':') ? `[${address}]` : address
-  return `${task_id} ${hostNameOf(service, index)} ${port === undefined ? address : `${ip}:${port}`}`
+  return `${task.task_id} ${hostNameOf(service, task.index)} ${addressOf(task)}`
 }
 
 /** The tasks that the output of `retire` names, and the lines that name none, or several. */

@@ -2,8 +2,10 @@
  * Variables that tell an instance where others are. They work on every agent, but unlike
  * names they describe only the moment of the launch.
  */
+
 import { hostNameOf } from '../../../../protocol/domains.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
+import { hostPortText } from '../../../../src/base/input/address.ts'
 import { dependencyName } from '../../../../src/workloads/lifecycle.ts'
 import { hostPortVariables, variablePart } from '../../../../src/workloads/port-info.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
@@ -87,10 +89,11 @@ function addressesOf(tasks: readonly TaskRecord[]): string {
   return tasks
     .toSorted((a, b) => a.index - b.index)
     .slice(0, LISTED_MAX)
-    .map(({ host, address = host, ports }) => {
-      const [port] = Object.values(ports)
-      if (port === undefined) return address
-      return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
-    })
+    .map(addressOf)
     .join(',')
+}
+
+export function addressOf({ host, address = host, ports }: TaskRecord): string {
+  const [port] = Object.values(ports)
+  return port === undefined ? address : hostPortText(address, port)
 }

@@ -2,7 +2,7 @@
 import { type UnservedPort, unservedText } from '../../../../protocol/routes.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
 import type { Service } from '../service.ts'
-import type { ServicesState } from '../state.ts'
+import type { ProxyReport, ServicesState } from '../state.ts'
 
 /** A proxy that has missed three requests is gone. */
 const FORGET_MS = 35_000
@@ -36,11 +36,13 @@ export function sharedPorts(state: ServicesState): number[] {
   return [...state.proxyReports.values()].flatMap(({ shared }) => shared)
 }
 
+function recentReports({ cx, proxyReports }: ServicesState): ProxyReport[] {
+  return [...proxyReports.values()].filter(({ heardMs }) => cx.monotonic() - heardMs <= FORGET_MS)
+}
+
 /** How many proxies have reported lately. */
 export function proxyCount(state: ServicesState): number {
-  const nowMs = state.cx.monotonic()
-  const all = [...state.proxyReports.values()]
-  return all.filter(({ heardMs }) => nowMs - heardMs <= FORGET_MS).length
+  return recentReports(state).length
 }
 
 /** The field `without_proxy` of GET_SERVICES. */
@@ -53,13 +55,10 @@ export function withoutProxy(state: ServicesState, services: readonly Service[])
 }
 
 export function unservedPorts(state: ServicesState, { name, document }: Service): UnservedPort[] {
-  const nowMs = state.cx.monotonic()
   // A report may be older than the route.
   const isWanted = ({ service, port }: UnservedPort) =>
     service === name && routesOf(document).some(({ listen = port }) => listen === port)
-  return [...state.proxyReports.values()].flatMap(({ ports, heardMs }) =>
-    nowMs - heardMs > FORGET_MS ? [] : ports.filter(isWanted),
-  )
+  return recentReports(state).flatMap(({ ports }) => ports.filter(isWanted))
 }
 
 export function explainUnserved(state: ServicesState, service: Service): string | undefined {
