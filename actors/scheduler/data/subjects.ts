@@ -1,6 +1,10 @@
 /** What can have data, and its names in messages and commands. Pure. */
 import { idPrefixOf } from '../../../protocol/work/names.ts'
-import { namedStoragePrefix } from '../../../src/resources/service-storage.ts'
+import {
+  instanceOfVolume,
+  namedStoragePrefix,
+  storageOfVolume,
+} from '../../../src/resources/service-storage.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 
 /** What has data: an instance of a service, or named storage. */
@@ -55,4 +59,12 @@ export function bindingPrefixOf(holder: Holder): string {
   return 'storage' in holder
     ? namedStoragePrefix(holder.storage)
     : `${idPrefixOf(holder.service)}-${holder.index}-`
+}
+
+/** Undefined unless the scheduler has made the volume. */
+export function holderOfVolume(id: string): Holder | undefined {
+  const storage = storageOfVolume(id)
+  if (storage !== undefined) return { storage }
+  const [service, index] = instanceOfVolume(id)?.split(' ') ?? []
+  return service === undefined ? undefined : { service, index: Number(index) }
 }

@@ -18,7 +18,7 @@ import { saveWorkload, scheduleEvaluation, whenSaved } from '../core/state.ts'
 import { idOf } from '../core/survey.ts'
 import { markDirty, trackTask } from '../core/tables.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import { type Change, type Plan, servicePrefix, type Workload } from '../core/workload.ts'
+import type { Change, Plan, Workload } from '../core/workload.ts'
 import { admit } from '../data/admit.ts'
 import { claimsOn, wantedData } from '../data/claims.ts'
 import { doubtAbout } from '../data/explain.ts'
@@ -26,7 +26,7 @@ import { bindingOf } from '../data/holders.ts'
 import { saveNamed } from '../data/named.ts'
 import { withAdmitted } from '../data/plans.ts'
 import { consult, type DataState } from '../data/state.ts'
-import { type Data, isSameHolder } from '../data/subjects.ts'
+import { isSameHolder } from '../data/subjects.ts'
 import { JobWorkload } from '../jobs/workload.ts'
 import type { Logins } from '../logins/list.ts'
 import { isGlobal } from '../services/global.ts'
@@ -271,8 +271,7 @@ export class Adoption {
     this.#volumes.take(found, isFirst)
     this.#findStale(found)
     this.#checkTasks()
-    for (const running of this.#orphans.values())
-      checkSuccessor(state, running, state.workloads.get(running.origin.record ?? ''), found)
+    for (const running of this.#orphans.values()) checkSuccessor(state, running, found)
     const unchecked = found.agents.filter((agent) => !this.#checked.has(idOf(agent)))
     checkVolumes(state, unchecked, (volume) => this.#volumes.hasSettled(volume))
     checkVersions(state, found, this.#record.saved_ms)
@@ -327,21 +326,13 @@ export class Adoption {
     }
   }
 
-  #dataOf(running: RunningTask): Data[] {
-    const { record } = running.origin
-    return dataOf(
-      running,
-      record?.startsWith(servicePrefix) ? record.slice(servicePrefix.length) : undefined,
-    )
-  }
-
   /** Otherwise two volumes may have changes that the other lacks, and the task stays an orphan. */
   #hasCurrentData(running: RunningTask): boolean {
-    return this.#dataOf(running).every(({ holder, binding }) => {
+    return dataOf(running).every(({ holder, binding }) => {
       if (admit(claimsOn(this.#state, [holder]), { to: 'run' })) return false
       if (bindingOf(this.#state, holder)?.id === binding.id) return true
       const isContested = [...this.#orphans.values()]
-        .flatMap((other) => this.#dataOf(other))
+        .flatMap(dataOf)
         .some((other) => isSameHolder(other.holder, holder) && other.binding.id !== binding.id)
       return !isContested && this.#volumes.mayReplace({ holder, binding })
     })
@@ -414,7 +405,7 @@ export class Adoption {
     // Of two tasks for an instance, the service would keep the one that it has known for longer.
     for (const other of service.members.filter(({ index }) => index === task.index)) {
       if (this.#awaited.has(other.agent_id)) other.state = 'unreachable'
-      const hasStaleData = other.agent_id !== task.agent_id && this.#dataOf(running).length > 0
+      const hasStaleData = other.agent_id !== task.agent_id && dataOf(running).length > 0
       if (hasStaleData || (isNewer && !this.#otherVersions.has(other.task_id)))
         service.ending = [...(service.ending ?? []), other.task_id]
     }

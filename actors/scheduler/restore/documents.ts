@@ -6,7 +6,6 @@
  */
 
 import { roleOfName } from '../../../protocol/work/names.ts'
-import { instanceOfVolume, storageOfVolume } from '../../../src/resources/service-storage.ts'
 import { type InstanceWithStorage, ownStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import { writtenPaths } from '../../../src/workloads/written-paths.ts'
@@ -17,6 +16,7 @@ import { wantedData } from '../data/claims.ts'
 import { bindingOf } from '../data/holders.ts'
 import { usersOfStorage } from '../data/mounts.ts'
 import type { DataState } from '../data/state.ts'
+import { holderOfVolume } from '../data/subjects.ts'
 import { partsOf, transfersWith } from '../data/transfer.ts'
 import { volumeIds } from '../data/volumes/on-agents.ts'
 import { unrecordedOf } from '../data/volumes/unrecorded.ts'
@@ -59,15 +59,11 @@ export function checkVersions(state: DataState, { tasks, ended }: Survey, savedM
 }
 
 /**
- * Call this with a task that the records lack, and its workload if they have that. It may have taken
- * over the data of another, as after a rename. One that runs beside the task shares the data on purpose.
+ * Call this with a task that the records lack. It may have taken over the data of another workload,
+ * as after a rename. One that runs beside the task shares the data on purpose.
  */
-export function checkSuccessor(
-  state: DataState,
-  running: RunningTask,
-  own: Workload | undefined,
-  { tasks }: Survey,
-): void {
+export function checkSuccessor(state: DataState, running: RunningTask, { tasks }: Survey): void {
+  const own = state.workloads.get(running.origin.record ?? '')
   const described = own === undefined ? [] : wantedData(own)
   const paths = (running.task.container?.volumes ?? []).flatMap(({ host_path, mode }) =>
     host_path && mode === 'RW' ? host_path : [],
@@ -98,20 +94,19 @@ export function checkVolumes(
     (each) => isUnconfirmed(each.document) && wantedMounts(each) !== '',
   )
   const suspectsOf = (volume: string, agent: Survey['agents'][number]): Workload[] => {
-    const storage = storageOfVolume(volume)
-    if (storage !== undefined) {
+    const holder = holderOfVolume(volume)
+    if (holder === undefined) return []
+    if ('storage' in holder) {
       const isDescribed =
-        bindingOf(state, { storage }) !== undefined ||
+        bindingOf(state, holder) !== undefined ||
         isSettled(volume) ||
-        users.get(storage)?.some(({ document }) => document.from_backup !== undefined)
+        users.get(holder.storage)?.some(({ document }) => document.from_backup !== undefined)
       // Its volume does not tell who has mounted it.
-      const role = roleOfName(storage)
+      const role = roleOfName(holder.storage)
       return isDescribed ? [] : withStorage.filter((w) => roleOfName(w.document.name) === role)
     }
-    const [service = '', index] = instanceOfVolume(volume)?.split(' ') ?? []
-    const workload = serviceOf(state, service)
+    const workload = serviceOf(state, holder.service)
     if (workload === undefined || !isUnconfirmed(workload.document)) return []
-    const holder = { service, index: Number(index) }
     const copied = transfersWith(state.transfers, [holder]).flatMap(({ record }) =>
       partsOf(record).flatMap(({ source, target }) => [source, target]),
     )

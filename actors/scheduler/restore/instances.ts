@@ -8,7 +8,7 @@ import { countedAttributes } from '../../../src/workloads/fit/constraints.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { isLaunchedFrom } from '../core/labels.ts'
 import type { TaskRecord } from '../core/task-records.ts'
-import type { WorkloadRecord } from '../core/workload.ts'
+import { servicePrefix, type WorkloadRecord } from '../core/workload.ts'
 import type { Data } from '../data/subjects.ts'
 import { bindingIdOf, volumeId } from '../data/volumes/bindings.ts'
 import { NAMED_FOLDER } from '../data/volumes/named.ts'
@@ -92,14 +92,15 @@ export function ownBindingOf(running: RunningTask): VolumeBinding | undefined {
 }
 
 /** All data of a task. Its own counts only if it is an instance of a service. */
-export function dataOf(running: RunningTask, service: string | undefined): Data[] {
+export function dataOf(running: RunningTask): Data[] {
+  const { record, index } = running.origin
   const named = namedBindingsOf(running).map(([storage, binding]) => ({
     holder: { storage },
     binding,
   }))
   const binding = ownBindingOf(running)
-  if (binding === undefined || service === undefined) return named
-  return [{ holder: { service, index: running.origin.index }, binding }, ...named]
+  if (binding === undefined || !record?.startsWith(servicePrefix)) return named
+  return [{ holder: { service: record.slice(servicePrefix.length), index }, binding }, ...named]
 }
 
 /** The named storage that a task has, by full name. */

@@ -7,7 +7,6 @@ import type { Resource } from '../../../../protocol/v1/index.ts'
 import { StatVolumes } from '../../../../protocol/volume-copies.ts'
 import type { UnusedVolume } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
-import { instanceOfVolume, storageOfVolume } from '../../../../src/resources/service-storage.ts'
 import { usesStorage } from '../../../../src/workloads/storage.ts'
 import { storageOf } from '../../../../src/workloads/uses.ts'
 import { ask } from '../../core/requests.ts'
@@ -16,7 +15,7 @@ import type { SurveyedAgent } from '../../core/survey.ts'
 import { servicePrefix, type Workload } from '../../core/workload.ts'
 import { usersOf } from '../holders.ts'
 import type { DataState } from '../state.ts'
-import { bindingPrefixOf, type Data, type Holder, nameOf } from '../subjects.ts'
+import { bindingPrefixOf, type Data, type Holder, holderOfVolume, nameOf } from '../subjects.ts'
 import { volumeIds } from './on-agents.ts'
 import { otherBindingsOf } from './unrecorded.ts'
 
@@ -150,17 +149,10 @@ function keyOf(holder: Holder): string {
 
 function sightingsOn(agent: SurveyedAgent): Sighting[] {
   const volumes = (agent.total_resources ?? []).filter(({ disk }) => disk?.persistence)
+  const holderOf = ({ disk }: Resource) => holderOfVolume(disk?.persistence?.id ?? '')
   const byHolder = Map.groupBy(volumes, (volume) => JSON.stringify(holderOf(volume)))
   return [...byHolder.values()].flatMap((total_resources) => {
     const holder = holderOf(total_resources[0] as Resource)
     return holder === undefined ? [] : { holder, agent: { ...agent, total_resources } }
   })
-}
-
-function holderOf({ disk }: Resource): Holder | undefined {
-  const id = disk?.persistence?.id ?? ''
-  const storage = storageOfVolume(id)
-  if (storage !== undefined) return { storage }
-  const [service, index] = instanceOfVolume(id)?.split(' ') ?? []
-  return service === undefined ? undefined : { service, index: Number(index) }
 }
