@@ -76,7 +76,13 @@ function look(state: DataState, then: () => void): void {
   // An earlier survey may lack volumes that have just been created.
   state.surveyor.read({ notBeforeMs: state.cx.monotonic() }, (survey) => {
     if (!survey.ok) return done(state.obstacles)
-    nameMaintenance(state, waiting, obstaclesAmong(state, waiting, survey.value.registered), done)
+    const agents = survey.value.registered
+    const obstacles = new Map<string, Obstacle>()
+    for (const { holder, binding } of waiting) {
+      const kind = obstacleOf(agents, binding)
+      if (kind) obstacles.set(binding.id, { kind, unrecorded: unrecordedOf(state, holder, agents) })
+    }
+    nameMaintenance(state, waiting, obstacles, () => done(obstacles))
   })
 }
 
@@ -85,35 +91,17 @@ function nameMaintenance(
   { cx }: DataState,
   waiting: readonly Data[],
   obstacles: Map<string, Obstacle>,
-  then: (obstacles: Map<string, Obstacle>) => void,
+  then: () => void,
 ): void {
   const silent = waiting.filter(({ binding }) => obstacles.get(binding.id)?.kind === 'silent')
-  if (silent.length === 0) return void then(obstacles)
-  readList(
-    cx,
-    GetMaintenanceStatus,
-    () => then(obstacles),
-    ({ get_maintenance_status: { status } }) => {
-      const down = new Set(status.down_machines?.map(({ hostname }) => hostname?.toLowerCase()))
-      for (const { binding } of silent)
-        if (down.has(binding.host.toLowerCase()))
-          obstacles.set(binding.id, { kind: 'maintenance', unrecorded: [] })
-      then(obstacles)
-    },
-  )
-}
-
-function obstaclesAmong(
-  state: DataState,
-  waiting: readonly Data[],
-  agents: readonly SurveyedAgent[],
-) {
-  const obstacles = new Map<string, Obstacle>()
-  for (const { holder, binding } of waiting) {
-    const kind = obstacleOf(agents, binding)
-    if (kind) obstacles.set(binding.id, { kind, unrecorded: unrecordedOf(state, holder, agents) })
-  }
-  return obstacles
+  if (silent.length === 0) return void then()
+  readList(cx, GetMaintenanceStatus, then, ({ get_maintenance_status: { status } }) => {
+    const down = new Set(status.down_machines?.map(({ hostname }) => hostname?.toLowerCase()))
+    for (const { binding } of silent)
+      if (down.has(binding.host.toLowerCase()))
+        obstacles.set(binding.id, { kind: 'maintenance', unrecorded: [] })
+    then()
+  })
 }
 
 function obstacleOf(
