@@ -53,7 +53,7 @@ import type { DataState } from '../data/state.ts'
 import { holderText } from '../data/subjects.ts'
 import { barredAgents, storageNeeds, type Tie, tieOf } from '../data/ties.ts'
 import { explainObstacle } from '../data/watch.ts'
-import type { SeesFramework } from './held-offers.ts'
+import { explainHeldOffers, type SeesFramework } from './held-offers.ts'
 import { KEPT_AFTER_MS } from './kept-rooms.ts'
 import { capacityOf, Host } from './queue/capacity.ts'
 import { explainBarrier, explainKeptRoom, explainReservation } from './reserved.ts'
@@ -84,9 +84,8 @@ export function explainPlacementFailure(
     (waiting && explainNeverFits(state, waiting))
   if (only !== undefined) return [only]
   if (waiting === undefined) return []
-  return [heldOffers.explain(waiting, sees), lackOfRoom(state, waiting)].filter(
-    (each) => each !== undefined,
-  )
+  const held = explainHeldOffers(heldOffers.found, waiting, sees)
+  return [held, lackOfRoom(state, waiting)].filter((each) => each !== undefined)
 }
 
 /**
@@ -108,7 +107,8 @@ export function explainWait(
   if (kept !== undefined) return [kept, ...reasons]
   const wait = state.waits.get(group.name)
   const obstacle = wait && state.decision.entries.get(wait)?.obstacle
-  if (first !== undefined || (!state.keptRooms.areAny && obstacle === undefined)) return reasons
+  if (first !== undefined || (state.keptRooms.found.length === 0 && obstacle === undefined))
+    return reasons
   const keptLimit = explainKeptLimit(state, group)
   const others = reasons.filter(({ code }) => code !== 'NO_ROOM')
   if (keptLimit !== undefined && !others.some(({ code }) => code === 'QUEUED_BEHIND'))
@@ -356,7 +356,9 @@ function explainKeptLimit(state: PlacementState, group: TaskGroup): Reason | und
   const top = topRoleOf(rolesOfName(state.roles, group.name).main)
   const limits = state.surveyor.last?.limits.get(top)
   if (limits === undefined) return undefined
-  const wanted = addAmounts(state.keptRooms.neededIn(top), consumedBy(state, top))
+  const wanted = consumedBy(state, top)
+  for (const { role, size, tasks } of state.keptRooms.found)
+    if (topRoleOf(role) === top) addAmounts(wanted, size, tasks)
   const wait = state.waits.get(group.name)
   const { obstacle } = (wait && state.decision.entries.get(wait)) ?? {}
   if (obstacle?.isLimit)

@@ -18,8 +18,9 @@ import { admitDrivers } from './driver-admission.ts'
 import { FailingHosts } from './failing-hosts.ts'
 import { checkFeasibility } from './feasibility.ts'
 import { offersGpus } from './fit.ts'
-import { HeldOffers } from './held-offers.ts'
-import { KeptRooms } from './kept-rooms.ts'
+import { HELD_OFFERS } from './held-offers.ts'
+import { Inquiry } from './inquiry.ts'
+import { KEPT_ROOMS } from './kept-rooms.ts'
 import { launchAll } from './offers.ts'
 import { NO_DECISION } from './queue/model.ts'
 import { expireRestarts } from './restarts.ts'
@@ -42,8 +43,8 @@ export function createPlacement(
   return {
     ...core,
     ...given,
-    heldOffers: new HeldOffers(core.cx),
-    keptRooms: new KeptRooms(core.cx),
+    heldOffers: new Inquiry(core.cx, HELD_OFFERS),
+    keptRooms: new Inquiry(core.cx, KEPT_ROOMS),
     failingHosts: new FailingHosts(core),
     offers: new Map(),
     agents: new Map(),

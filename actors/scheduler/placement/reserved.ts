@@ -11,19 +11,25 @@
  */
 import type { Reason } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
+import { excessOf, toAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
-import { usesStorage } from '../../../src/workloads/storage.ts'
+import { quantityText } from '../../../src/workloads/fit/obstacles.ts'
+import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { BookedTask } from '../core/books.ts'
 import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
-import { rolesOfName } from '../core/roles.ts'
+import { roleOfTask } from '../core/roles.ts'
 import { tieOf } from '../data/ties.ts'
-import { explainRooms, type KeptRoom } from './kept-rooms.ts'
+import type { KeptRoom } from './kept-rooms.ts'
 import { capacityOf } from './queue/capacity.ts'
 import { reservationOf } from './queue/findings.ts'
 import type { Reservation } from './queue/model.ts'
 import type { PlacementState } from './state.ts'
 import type { Wait } from './waiter.ts'
+
+const LISTED_MAX = 3
+
+type Room = Pick<KeptRoom, 'agentId' | 'hostname' | 'missing'>
 
 /**
  * The reason for a group that has a reservation, or undefined. A reservation without agents waits
@@ -48,11 +54,29 @@ export function explainReservation(state: PlacementState, group: TaskGroup): Rea
     const hostname = byId.get(id)?.agent.offer.hostname
     return hostname === undefined ? [] : { agentId: id, hostname, missing: missing.get(id) ?? {} }
   })
-  return explainRooms(rooms, couldMastersHelp(state, group, rooms))
+  return explainRooms(state, group, rooms)
+}
+
+/** With 5 rooms, the message names 3 hosts and "2 more". Undefined without rooms. */
+function explainRooms(state: PlacementState, group: TaskGroup, rooms: Room[]): Reason | undefined {
+  if (rooms[0] === undefined) return undefined
+  const listed = rooms.slice(0, LISTED_MAX).map(roomText)
+  if (rooms.length > LISTED_MAX) listed.push(`${rooms.length - LISTED_MAX} more`)
+  const couldHelp = couldMastersHelp(state, group, rooms)
+  const advice = couldHelp ? ' (preemption would be faster if they are of other roles)' : ''
+  const message = `room is being kept for it on ${listed.join(', ')} until other tasks end${advice}`
+  return because('HOLDS_RESOURCES', message, { host: rooms[0].hostname })
+}
+
+function roomText({ hostname, missing }: Room): string {
+  const texts = Object.entries(missing).flatMap(([name, amount = 0]) =>
+    Number(amount.toFixed(3)) === 0 ? [] : quantityText(name, amount),
+  )
+  return `${hostname} (${texts.length > 0 ? `still missing: ${texts.join(' and ')}` : 'complete'})`
 }
 
 /** Whether the masters do not preempt, although other roles may run in these rooms. */
-function couldMastersHelp(state: PlacementState, group: TaskGroup, rooms: readonly KeptRoom[]) {
+function couldMastersHelp(state: PlacementState, group: TaskGroup, rooms: readonly Room[]) {
   const { master, surveyor, books } = state
   if (master.isPreempting || surveyor.last === undefined) return !master.isPreempting
   const { byId } = capacityOf(surveyor.last)
@@ -133,7 +157,7 @@ export function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason
     rooms = rooms.filter(({ agentId }) => !taken.some((each) => each.agentId === agentId))
     if (rooms.length === 0) break
   }
-  return explainRooms(rooms, couldMastersHelp(state, group, rooms))
+  return explainRooms(state, group, rooms)
 }
 
 /**
@@ -142,9 +166,15 @@ export function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason
  */
 function keptRoomsFor(state: PlacementState, group: TaskGroup): KeptRoom[] {
   if (group.pending.length === 0) return []
-  const { main, storage } = rolesOfName(state.roles, group.name)
-  const rooms = state.keptRooms.like(group, usesStorage(nextTemplateOf(group)) ? storage : main)
-  return rooms.filter(({ agentId }) => suits(state, group, agentId))
+  const template = nextTemplateOf(group)
+  const own = roleOfTask(state.roles, group.name, template)
+  // Disk is not compared, because the request to the master also includes the disk of new volumes.
+  const wanted = { ...toAmounts(launchAmounts(template)), disk: 0 }
+  return state.keptRooms.found.filter(({ role, size, agentId }) => {
+    const kept = { ...size, disk: 0 }
+    const isSame = role === own && !excessOf(kept, wanted) && !excessOf(wanted, kept)
+    return isSame && suits(state, group, agentId)
+  })
 }
 
 function suits(state: PlacementState, group: TaskGroup, agentId: string): boolean {

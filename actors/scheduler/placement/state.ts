@@ -7,14 +7,14 @@
  * times on the clock `cx.monotonic()`.
  */
 
-import type { Offer } from '../../../protocol/v1/index.ts'
+import type { FrameworkState, Offer } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import type { LaunchHook } from '../core/groups.ts'
 import type { Core } from '../core/state.ts'
 import type { DataState } from '../data/state.ts'
 import type { FailingHosts } from './failing-hosts.ts'
-import type { HeldOffers } from './held-offers.ts'
-import type { KeptRooms } from './kept-rooms.ts'
+import type { Inquiry } from './inquiry.ts'
+import type { KeptRoom } from './kept-rooms.ts'
 import type { Decision, Restart } from './queue/model.ts'
 import type { Wait } from './waiter.ts'
 
@@ -27,9 +27,9 @@ export interface PlacementState extends Core {
   /** Whether a proxy listens on a port. Tasks avoid such ports. */
   readonly isRouted: (port: number) => boolean
   /** The offers that other frameworks leave unanswered. Only for explanations. */
-  readonly heldOffers: HeldOffers
+  readonly heldOffers: Inquiry<FrameworkState>
   /** The room that the master keeps for the scheduler's tasks. Only for explanations. */
-  readonly keptRooms: KeptRooms
+  readonly keptRooms: Inquiry<KeptRoom>
   /** The hosts on which the tasks of a role's jobs keep failing. */
   readonly failingHosts: FailingHosts
   /** The unanswered offers, by offer id. */
