@@ -117,20 +117,25 @@ export class RemainingOffer {
     return attributeOf(this.offer, attribute)
   }
 
+  /** The first reason why the task could not run on this agent, however much were free there. */
+  mismatch({ constraints, counts, barred, features }: PlacementRequest): Obstacle | undefined {
+    const rule = constraints.broken(this, counts)
+    if (rule !== undefined) return rule
+    const reason = barred?.(this.offer)
+    if (reason !== undefined) return { kind: 'barred', reason }
+    return features?.length ? missingInOffer(this.offer, features) : undefined
+  }
+
   /**
    * The first reason why the task does not fit, or undefined if the task fits. The offer stays as
    * it is.
    */
   placementFailure(request: PlacementRequest): Obstacle | undefined {
-    const { template, features, constraints, counts, binding, isSpare, agentId } = request
+    const { template, binding, isSpare, agentId } = request
     if (agentId !== undefined && agentId !== this.offer.agent_id.value)
       return { kind: 'other_host' }
-    const rule = constraints.broken(this, counts)
-    if (rule !== undefined) return rule
-    const reason = request.barred?.(this.offer)
-    if (reason !== undefined) return { kind: 'barred', reason }
-    const feature = features?.length ? missingInOffer(this.offer, features) : undefined
-    if (feature !== undefined) return feature
+    const mismatch = this.mismatch(request)
+    if (mismatch !== undefined) return mismatch
     const rest = request.storage?.length ? this.copy() : this
     const storage = rest.#takeStorageFor(request)
     if (storage !== undefined && 'kind' in storage) return storage

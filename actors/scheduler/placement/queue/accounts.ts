@@ -22,7 +22,6 @@ import {
   toAmounts,
   totalOf,
 } from '../../../../src/workloads/fit/amounts.ts'
-import { missingInOffer } from '../../../../src/workloads/fit/features.ts'
 import { topRoleOf } from '../../core/roles.ts'
 import { isEnding, type TaskRecord } from '../../core/task-records.ts'
 import { Account, placesIn, type ReservedRoom } from './account.ts'
@@ -167,9 +166,7 @@ export class Accounts implements PassingFacts {
    * that task is being stopped, or `isGone` says that it will be.
    */
   suits(want: Want, { id, agent }: Host, isGone?: (task: TaskRecord) => boolean): boolean {
-    const { constraints, counts, features = [], barred } = want.request
-    if (constraints.broken(agent, counts) ?? barred?.(agent.offer)) return false
-    if (missingInOffer(agent.offer, features) !== undefined) return false
+    if (agent.mismatch(want.request) !== undefined) return false
     for (const { task } of (hasFixedPort(want) && this.input.books.byAgent.get(id)?.tasks) || [])
       if (blocksPort(want, task) && !isGone?.(task)) return false
     return !this.input.isClosed(want.waiter, id)
