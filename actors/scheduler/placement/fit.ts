@@ -12,10 +12,15 @@
  */
 
 import type { Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'
-import type { ValueRange } from '../../../protocol/v1/resources.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import { Room } from '../../../src/framework/index.ts'
-import { inRanges } from '../../../src/resources/index.ts'
+import {
+  countRanges,
+  inRanges,
+  type RangeList,
+  subtractRanges,
+} from '../../../src/resources/index.ts'
 import { type Amounts, amountsIn, type SomeAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { attributeOf, placesOf } from '../../../src/workloads/fit/attributes.ts'
 import type { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
@@ -61,7 +66,8 @@ export class RemainingOffer {
    * The remaining resources and ports. They are parsed on first use, because a large cluster sends
    * far more offers than a task looks at.
    */
-  #left: { readonly room: Room; readonly ports: readonly Ports[] } | undefined
+  #parsedRoom: Room | undefined
+  #parsedPorts: readonly Ports[] | undefined
   #named: NamedVolumes | undefined
   readonly #portsToLeave: PortsToLeave | undefined
   #portsForOthers: number | undefined
@@ -74,16 +80,13 @@ export class RemainingOffer {
   }
 
   get #room(): Room {
-    return this.#rest().room
+    this.#parsedRoom ??= roomOf(this.offer)
+    return this.#parsedRoom
   }
 
   get #ports(): readonly Ports[] {
-    return this.#rest().ports
-  }
-
-  #rest() {
-    this.#left ??= { room: roomOf(this.offer), ports: portsOf(this.offer) }
-    return this.#left
+    this.#parsedPorts ??= portsOf(this.offer)
+    return this.#parsedPorts
   }
 
   /** An independent copy, for a trial. */
@@ -91,10 +94,8 @@ export class RemainingOffer {
     const copy = new RemainingOffer(this.offer, this.#portsToLeave, this.hasGpus)
     copy.tasks = this.tasks
     copy.#named = this.#named?.copy()
-    copy.#left = this.#left && {
-      room: this.#room.copy(),
-      ports: this.#ports.map(({ resource, free }) => ({ resource, free: [...free] })),
-    }
+    copy.#parsedRoom = this.#parsedRoom?.copy()
+    copy.#parsedPorts = this.#parsedPorts
     return copy
   }
 
@@ -104,7 +105,7 @@ export class RemainingOffer {
    */
   occupy({ cpus = 0, mem = 0, disk = 0, gpus = 0 }: SomeAmounts, ports: readonly number[]): void {
     this.#room.take({ cpus, mem, disk, gpus })
-    for (const port of ports) this.#takePort(port, 0)
+    for (const port of ports) this.#takePort(port)
   }
 
   /** The amounts that are left. */
@@ -187,7 +188,7 @@ export class RemainingOffer {
    * fits.
    */
   take(request: PlacementRequest): Placement {
-    const { template, constraints, random, binding, newBindingId, owner, isSpare } = request
+    const { template, constraints, binding, newBindingId, owner, isSpare } = request
     this.tasks++
     const storage = this.#takeStorageFor(request) as TakenStorage | undefined
     const bound =
@@ -198,21 +199,18 @@ export class RemainingOffer {
     resources.push(...(storage?.resources ?? []))
     const wanted = Object.entries(hostPorts(template.ports))
     const ports: Record<string, number> = {}
-    const numbers = new Set<number>()
     // Fixed ports are taken first, or a random choice for a port 0 could take a fixed port's
     // number.
     for (const [name, number] of wanted.sort(([, a], [, b]) => b - a)) {
+      const port = number || this.#anyPort(request)
       // Two names with the same fixed number, such as 53 for TCP and for UDP, share one port of the
       // offer.
-      if (numbers.has(number)) {
-        ports[name] = number
-        continue
+      if (!Object.values(ports).includes(port)) {
+        const resource = this.#takePort(port)
+        invariant(resource !== undefined, 'a task that fits an offer finds its ports there')
+        resources.push(resource)
       }
-      const taken = this.#takePort(number || this.#unroutedPort(request), random)
-      if (taken === undefined) throw new Error(`the offer ${this.offer.id.value} has no port left`)
-      ports[name] = taken.port
-      numbers.add(taken.port)
-      resources.push(taken.resource)
+      ports[name] = port
     }
     return {
       offer: this.offer,
@@ -226,43 +224,32 @@ export class RemainingOffer {
   }
 
   /**
-   * A free port on which no route listens. The search begins at a random port. Returns 0, which
-   * means any port, if routes listen on all free ports.
+   * A free port, if possible one on which no route listens. The search begins at a random port.
+   * Call this only if a port is free.
    */
-  #unroutedPort({ random, isRouted }: PlacementRequest): number {
+  #anyPort({ random, isRouted }: PlacementRequest): number {
+    let first: number | undefined
     for (const { free } of this.#ports) {
-      const size = sizeOf(free)
+      const size = countRanges(free)
       for (let step = 0; step < size; step++) {
         const port = nthPort(free, (Math.floor(random * size) + step) % size) as number
         if (!isRouted?.(port)) return port
+        first ??= port
       }
     }
-    return 0
+    return first as number
   }
 
-  /**
-   * Takes the port `wanted`, or a random free port for 0. Taking 31001 from 31000-31005 leaves
-   * 31000 and 31002-31005. Undefined if there is no such port.
-   */
-  #takePort(
-    wanted: number,
-    random: number,
-  ): { readonly port: number; readonly resource: Resource } | undefined {
-    for (const { resource, free } of this.#ports) {
-      const port = wanted > 0 ? wanted : nthPort(free, Math.floor(random * sizeOf(free)))
-      if (port === undefined || !inRanges(free, port)) continue
-      const range = free.find((each) => inRanges([each], port)) as ValueRange
-      const parts = [
-        { begin: range.begin, end: port - 1 },
-        { begin: port + 1, end: range.end },
-      ].filter(({ begin, end }) => begin <= end)
-      free.splice(free.indexOf(range), 1, ...parts)
-      const { role } = this.offer.allocation_info ?? {}
-      const allocated = role === undefined ? {} : { allocation_info: { role } }
-      const ranged = { ranges: { range: [{ begin: port, end: port }] } }
-      return { port, resource: { ...resource, ...ranged, ...allocated } }
-    }
-    return undefined
+  /** Takes the port out of the offer. Undefined if it is not free. */
+  #takePort(port: number): Resource | undefined {
+    const at = this.#ports.findIndex(({ free }) => inRanges(free, port))
+    if (at < 0) return undefined
+    const { resource, free } = this.#ports[at] as Ports
+    const range = [{ begin: port, end: port }]
+    this.#parsedPorts = this.#ports.with(at, { resource, free: subtractRanges(free, range) })
+    const { role } = this.offer.allocation_info ?? {}
+    const allocated = role === undefined ? {} : { allocation_info: { role } }
+    return { ...resource, ranges: { range }, ...allocated }
   }
 }
 
@@ -294,16 +281,16 @@ function roomOf(offer: Offer): Room {
 
 interface Ports {
   readonly resource: Resource
-  readonly free: ValueRange[]
+  readonly free: RangeList
 }
 
 function portsOf({ resources = [] }: Offer): Ports[] {
   return resources
     .filter(({ name, revocable }) => name === 'ports' && revocable === undefined)
-    .map((resource) => ({ resource, free: [...(resource.ranges?.range ?? [])] }))
+    .map((resource) => ({ resource, free: resource.ranges?.range ?? [] }))
 }
 
-function nthPort(ranges: readonly ValueRange[], index: number): number | undefined {
+function nthPort(ranges: RangeList, index: number): number | undefined {
   let left = index
   for (const { begin, end } of ranges) {
     if (begin + left <= end) return begin + left
@@ -313,11 +300,7 @@ function nthPort(ranges: readonly ValueRange[], index: number): number | undefin
 }
 
 function countOf(ports: readonly Ports[]): number {
-  return ports.reduce((sum, { free }) => sum + sizeOf(free), 0)
-}
-
-function sizeOf(ranges: readonly ValueRange[]): number {
-  return ranges.reduce((sum, { begin, end }) => sum + end - begin + 1, 0)
+  return ports.reduce((sum, { free }) => sum + countRanges(free), 0)
 }
 
 /** All that decides whether one task fits an offer. */
