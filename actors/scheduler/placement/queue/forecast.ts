@@ -45,6 +45,8 @@ export interface AwaitedTask {
 
 /** What must happen until an account has room for a number of the waiter's tasks. */
 export interface Forecast {
+  readonly account: Account
+  readonly tasks: number
   /**
    * `needed` has the tasks that must end, the soonest first. `awaited` has all tasks that the
    * waiter may wait for.
@@ -136,27 +138,26 @@ export class Forecaster {
       addAmounts(then, size, -1)
       return false
     })
-    return { needed, awaited, free }
+    return { account, tasks, needed, awaited, free }
   }
 
   /**
-   * Like `forecast`, for a quota. The tasks that must end on the agents often free enough of the
-   * quota too. Then the quota's other tasks, which may be thousands, need no look, and `needed` is
-   * empty.
+   * The forecast for each quota of the want. Undefined if one of them has none. The tasks that must
+   * end on the agents often free enough of a quota too. Then the quota's other tasks, which may be
+   * thousands, need no look, and `needed` is empty.
    *
    * Example: a role has 1 cpu left of its limit, and a task of 4 waits for a task of 3 of the same
    * role. That one end frees both the agent and the limit.
    * @param onAgents the tasks that must end on the chosen agents
    */
-  forecastIn(
-    quota: Account,
-    tasks: number,
-    onAgents: readonly AwaitedTask[],
-  ): Forecast | undefined {
-    const returned = totalOf(onAgents.map(this.#returnsTo(quota)).map(({ size }) => size))
-    const free = addAmounts(this.#freeOn(quota), returned)
-    const hasRoom = placesIn(free, this.#want.size) >= tasks
-    return hasRoom ? { needed: [], awaited: [], free, returned } : this.forecast(quota, tasks)
+  inQuotas(tasks: number, onAgents: readonly AwaitedTask[] = []): Forecast[] | undefined {
+    const all = this.#accounts.quotas(this.#want.role).map((account) => {
+      const returned = totalOf(onAgents.map(this.#returnsTo(account)).map(({ size }) => size))
+      const free = addAmounts(this.#freeOn(account), returned)
+      if (placesIn(free, this.#want.size) < tasks) return this.forecast(account, tasks)
+      return { account, tasks, needed: [], awaited: [], free, returned }
+    })
+    return all.every((each) => each !== undefined) ? all : undefined
   }
 
   /**
@@ -289,7 +290,7 @@ export class Forecaster {
   }
 }
 
-interface ForecastOptions {
+export interface ForecastOptions {
   readonly awaits: Awaits
   /** Tasks with a higher serial in the books are later tasks. */
   readonly serial: number
@@ -298,9 +299,9 @@ interface ForecastOptions {
   /**
    * Only time limits count, and no estimates, because the waiter has been promised a latest start.
    */
-  readonly isBounded: boolean
+  readonly isBounded?: boolean
   /** The waiter had a reservation in the previous decision. */
-  readonly isReserving: boolean
+  readonly isReserving?: boolean
 }
 
 /**

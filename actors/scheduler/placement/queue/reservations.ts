@@ -25,6 +25,7 @@ import {
   AMOUNT_NAMES,
   addAmounts,
   atLeastNothing,
+  noAmounts,
   toAmounts,
 } from '../../../../src/workloads/fit/amounts.ts'
 import { topRoleOf } from '../../core/roles.ts'
@@ -32,7 +33,15 @@ import { type Account, placesIn, type ReservedRoom } from './account.ts'
 import type { Accounts } from './accounts.ts'
 import type { Host } from './capacity.ts'
 import { reservationOf } from './findings.ts'
-import { type Arrays, arraysOf, boundOf, type Forecast, Forecaster, freeAt } from './forecast.ts'
+import {
+  type Arrays,
+  arraysOf,
+  boundOf,
+  type Forecast,
+  Forecaster,
+  type ForecastOptions,
+  freeAt,
+} from './forecast.ts'
 import type { Awaits, Obstacle, QueueEntry, Reservation, ReservingState, Want } from './model.ts'
 import { mayPass } from './passing.ts'
 import { byAgentId, takeSlots, tasksIn } from './slots.ts'
@@ -214,15 +223,9 @@ export class Reservations {
   #isFirstJob(): boolean {
     while (!this.#hasFirstJob && this.#blockedJobs.length > 0) {
       const want = this.#blockedJobs.shift() as Want
-      const forecaster = this.#forecaster(want, {
-        awaits: 'all',
-        serial: 0,
-        isBounded: false,
-        isReserving: false,
-      })
+      const forecaster = this.#forecaster(want, { awaits: 'all', serial: 0 })
       const places = this.#choose(want, forecaster, want.count)
-      this.#hasFirstJob =
-        places !== undefined && this.#inQuotas(want, forecaster, want.count) !== undefined
+      this.#hasFirstJob = places !== undefined && forecaster.inQuotas(want.count) !== undefined
     }
     return !this.#hasFirstJob
   }
@@ -255,7 +258,7 @@ export class Reservations {
     return Math.max(...AMOUNT_NAMES.map((name) => size[name] / (total[name] || 1)))
   }
 
-  #forecaster(want: Want, options: ConstructorParameters<typeof Forecaster>[3]): Forecaster {
+  #forecaster(want: Want, options: ForecastOptions): Forecaster {
     this.#arrays ??= arraysOf(this.#accounts)
     return new Forecaster(this.#accounts, this.#arrays, want, options)
   }
@@ -345,27 +348,6 @@ export class Reservations {
   }
 
   /**
-   * The forecast for each quota of the want. Undefined if one quota will not have room, even after
-   * all awaited tasks have ended.
-   */
-  #inQuotas(
-    want: Want,
-    forecaster: Forecaster,
-    tasks: number,
-    onAgents: AccountForecast[] = [],
-  ): AccountForecast[] | undefined {
-    const needed = onAgents.flatMap(({ forecast }) => forecast.needed)
-    const awaitedIn = this.#accounts.quotas(want.role).map((account) => ({
-      account,
-      tasks,
-      forecast: forecaster.forecastIn(account, tasks, needed),
-    }))
-    return awaitedIn.every((each): each is AccountForecast => each.forecast !== undefined)
-      ? awaitedIn
-      : undefined
-  }
-
-  /**
    * Creates the reservation on the chosen agents, and enters it in its accounts. Undefined if no
    * task needs to end, or if a quota would not have room even after the awaited tasks have ended.
    */
@@ -376,58 +358,51 @@ export class Reservations {
     places: ReadonlyMap<Host, number>,
   ): Reservation | undefined {
     const accounts = this.#accounts
-    const onAgents = [...places].map(([host, tasks]) => {
-      const account = accounts.agent(host)
-      return { account, tasks, forecast: forecaster.forecast(account, tasks) as Forecast }
-    })
-    const inQuotas = this.#inQuotas(want, forecaster, tasksIn(places), onAgents)
+    const onAgents = [...places].map(
+      ([host, tasks]) => forecaster.forecast(accounts.agent(host), tasks) as Forecast,
+    )
+    const inWay = onAgents.flatMap(({ needed }) => needed)
+    const inQuotas = forecaster.inQuotas(tasksIn(places), inWay)
     if (inQuotas === undefined) return undefined
     const limit = inQuotas.find(({ account }) => account === accounts.limit(want.role))
     // If the role's limit would still be short with the agents free, the agents would idle in vain.
     // The want then reserves only in the limit. Example: a role uses all 10 cpus of its limit, and
     // wants 4 more. The chosen agent comes free when a task of another role ends, but that frees
     // nothing of the limit.
-    const awaitsLimit = limit !== undefined && limit.forecast.needed.length > 0
+    const awaitsLimit = limit !== undefined && limit.needed.length > 0
     const awaitedIn = awaitsLimit ? [limit] : [...onAgents, ...inQuotas]
-    const needed = awaitedIn.flatMap(({ forecast }) => forecast.needed)
+    const needed = awaitedIn.flatMap(({ needed }) => needed)
     if (needed.length === 0) return undefined
-    const bounds = awaitedIn.map(({ forecast }) => boundOf(forecast))
-    const lastMs = Math.max(...bounds)
+    const lastMs = Math.max(...awaitedIn.map(boundOf))
     const reservation: Reservation = {
       want,
       places: awaitsLimit ? new Map() : byAgentId(places),
       startMs: awaitsLimit ? Number.POSITIVE_INFINITY : lastMs,
       missing: new Map(
-        onAgents.map(({ account, tasks, forecast }) => [
+        onAgents.map(({ account, tasks, free }) => [
           (account.host as Host).id,
-          atLeastNothing(
-            addAmounts(toAmounts(want.size, tasks), atLeastNothing(forecast.free), -1),
-          ),
+          atLeastNothing(addAmounts(toAmounts(want.size, tasks), atLeastNothing(free), -1)),
         ]),
       ),
       awaitsOlderJob: needed.some(({ isOlderJob }) => isOlderJob),
       isGuaranteed: accounts.isGuaranteed(want),
       passedMs,
     }
-    const inWay = onAgents.flatMap(({ forecast }) => forecast.needed)
-    for (const [index, { account, tasks, forecast }] of awaitedIn.entries()) {
+    for (const forecast of awaitedIn) {
+      const { account, tasks, returned = {} } = forecast
       // Tasks that need not start together each go by their own agent. If agent a is free by 12:10
       // and agent b by 12:30, a backfilling job on a must end by 12:10. For a gang, 12:30 holds on
       // both.
       const isAlone = want.count === 1 && places.size > 1 && account.host !== undefined
-      const startMs = isAlone ? (bounds[index] as number) : lastMs
+      const startMs = isAlone ? boundOf(forecast) : lastMs
       const need = toAmounts(want.size, tasks)
       const extra = addAmounts(freeAt(forecast, startMs), need, -1)
       // `extra` is what will be free beside the reserving tasks. Other roles cannot use the part of
       // it that is exclusive to the reserver's role. Example: 7 cpus will be free, 5 of them
       // exclusive, and the tasks need 4. Of the 3 extra cpus, 1 is exclusive, so other roles get 2.
-      const exclusive = account.withExclusive(want.role, toAmounts({}))
-      const sharedExtra = addAmounts(
-        { ...extra },
-        atLeastNothing(addAmounts(exclusive, need, -1)),
-        -1,
-      )
-      const net = atLeastNothing(addAmounts({ ...need }, forecast.returned ?? {}, -1))
+      const unneeded = addAmounts(account.withExclusive(want.role, noAmounts()), need, -1)
+      const sharedExtra = addAmounts({ ...extra }, atLeastNothing(unneeded), -1)
+      const net = atLeastNothing(addAmounts({ ...need }, returned, -1))
       const guaranteedExtra = forecaster.heldBackIn(account, inWay)
       const room = { reservation, need: net, startMs, extra, sharedExtra, guaranteedExtra }
       account.reservedRooms.push(room)
@@ -469,11 +444,4 @@ const LEVELS: ReadonlyArray<Awaits | undefined> = [undefined, 'later', 'limited'
 /** The level that includes more tasks. */
 function widest(a: Awaits | undefined, b: Awaits | undefined): Awaits | undefined {
   return LEVELS.indexOf(a) > LEVELS.indexOf(b) ? a : b
-}
-
-/** The forecast for `tasks` tasks of a reservation in one account. */
-interface AccountForecast {
-  readonly account: Account
-  readonly tasks: number
-  readonly forecast: Forecast
 }
