@@ -22,7 +22,6 @@
 import type { Resource } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import {
-  AMOUNT_NAMES,
   type Amounts,
   addAmounts,
   amountsIn,
@@ -47,6 +46,7 @@ import { because } from '../core/reasons.ts'
 import { rolesOfName, topRoleOf } from '../core/roles.ts'
 import { scheduleEvaluation, VACATE_MS } from '../core/state.ts'
 import { type ClusterSurvey, FRESH_MS, idOf } from '../core/survey.ts'
+import { leastOf, UNLIMITED } from './queue/account.ts'
 import { Shares } from './queue/shares.ts'
 import type { PlacementState } from './state.ts'
 import { parentTaskOf, usableBy, wholeAgent } from './survey.ts'
@@ -203,7 +203,7 @@ export class DriverAdmission {
     const isOwn = (each: Pick<LastingTask, 'role'>) => topRoleOf(each.role) === topRoleOf(role)
     const task = this.#taskOf(driver, survey)
     const nowhere = () => false
-    if (!holds({ ...spaceOf(survey, role, []), limit: unlimited() }, [task]))
+    if (!holds({ ...spaceOf(survey, role, []), limit: UNLIMITED }, [task]))
       return { allows: nowhere, obstacle: 'size' }
     // A master that preempts may end the services of other roles for this driver, so those services
     // do not count. That is safe only for the first driver, which cannot block another.
@@ -231,8 +231,8 @@ export class DriverAdmission {
     // then the first driver of each top-level role is exempt.
     const isFurther = (isPreempting ? together : kinds).length > 0
     const left = this.#leftByOthers(isFurther ? survey : { ...survey, frameworks: [] }, role, space)
-    const limit = kinds.length > 0 ? least(space.limit, left) : space.limit
-    const open = { ...space, limit: unlimited() }
+    const limit = kinds.length > 0 ? leastOf(space.limit, left) : space.limit
+    const open = { ...space, limit: UNLIMITED }
     // Another role's executor that does not fit even now is not this driver's fault, and is
     // ignored.
     const tests = [
@@ -338,21 +338,11 @@ function spaceOf(
     }),
   )
   const top = topRoleOf(role)
-  const limit = least(unlimited(), limits.get(top) ?? {})
+  const limit = leastOf(UNLIMITED, limits.get(top) ?? {})
   for (const each of lasting) if (topRoleOf(each.role) === top) addAmounts(limit, each.size, -1)
   return { free, limit }
 }
 
 function kindOf({ role, size, headroom, place }: Driver): string {
   return JSON.stringify([role, size, headroom, place])
-}
-
-function unlimited(): Amounts {
-  return { cpus: Infinity, mem: Infinity, disk: Infinity, gpus: Infinity }
-}
-
-function least(a: Amounts, b: SomeAmounts): Amounts {
-  const result = noAmounts()
-  for (const name of AMOUNT_NAMES) result[name] = Math.min(a[name], b[name] ?? Infinity)
-  return result
 }

@@ -14,7 +14,7 @@
  * agents with 8 gets `FITS_NOWHERE`, and not a list of what each agent lacks.
  */
 
-import type { Offer } from '../../../protocol/v1/index.ts'
+import type { Offer, Resource } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { reservationRole } from '../../../src/resources/index.ts'
@@ -47,7 +47,7 @@ import { storageOf } from '../../../src/workloads/uses.ts'
 import { nextTemplateOf, type PendingTask, siblingsOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
 import { rolesOfName, topRoleOf } from '../core/roles.ts'
-import { type ClusterSurvey, OUTDATED_MS, type SurveyedAgent } from '../core/survey.ts'
+import { type ClusterSurvey, OUTDATED_MS } from '../core/survey.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { DataState } from '../data/state.ts'
 import { holderText } from '../data/subjects.ts'
@@ -55,7 +55,7 @@ import { barredAgents, storageNeeds, type Tie, tieOf } from '../data/ties.ts'
 import { explainObstacle } from '../data/watch.ts'
 import { explainHeldOffers, type SeesFramework } from './held-offers.ts'
 import { KEPT_AFTER_MS } from './kept-rooms.ts'
-import { capacityOf, Host } from './queue/capacity.ts'
+import { capacityOf, consumedBy, Host, unusedGuarantees } from './queue/capacity.ts'
 import { explainBarrier, explainKeptRoom, explainReservation } from './reserved.ts'
 import type { PlacementState } from './state.ts'
 import { type Question, trialsOf } from './trial.ts'
@@ -263,15 +263,14 @@ function keptForGuarantees(
   top: string,
   wanted: Amounts,
 ): string | undefined {
-  const unused = [...survey.guarantees].flatMap(([role, all]) =>
-    role === top ? [] : atLeastNothing(addAmounts(toAmounts(all), consumedBy(state, role), -1)),
-  )
-  if (unused.length === 0) return undefined
-  const free = addAmounts({ ...capacityOf(survey).size }, state.books.all.used, -1)
+  if (survey.guarantees.size === 0) return undefined
+  const capacity = capacityOf(survey)
+  const unused = unusedGuarantees(capacity, state.books).filter(({ role }) => role !== top)
+  const free = addAmounts({ ...capacity.size }, state.books.all.used, -1)
   const left: Partial<Amounts> = {}
   for (const name of AMOUNT_NAMES)
-    for (const each of unused)
-      if (each[name] > 0) left[name] = (left[name] ?? free[name]) - each[name]
+    for (const { amounts } of unused)
+      if (amounts[name] > 0) left[name] = (left[name] ?? free[name]) - amounts[name]
   const shortage = shortageOf(wanted, left)
   return (
     shortage &&
@@ -303,22 +302,23 @@ function shortageByGuarantees(
 export function explainQuota(state: PlacementState, group: TaskGroup): Reason | undefined {
   const { surveyor, feasibility, roles } = state
   const top = topRoleOf(rolesOfName(roles, group.name).main)
-  const limits = surveyor.isFresh(OUTDATED_MS) ? surveyor.last?.limits.get(top) : undefined
-  if (limits === undefined || feasibility.reasons.has(group.name)) return undefined
+  const survey = surveyor.isFresh(OUTDATED_MS) ? surveyor.last : undefined
+  const limits = survey?.limits.get(top)
+  if (!survey || !limits || feasibility.reasons.has(group.name)) return undefined
   const used = toAmounts(state.books.byShareRole.get(top)?.used ?? {})
   const template = nextTemplateOf(group)
   const storage = newStorageOf(state.data, group, template)
   // The books do not count the disk of existing volumes, so a task with new volumes uses the
   // master's figure.
-  if (storage > 0) used.disk = (surveyor.last?.consumed.get(top)?.disk ?? used.disk) + storage
+  if (storage > 0) used.disk = (survey.consumed.get(top)?.disk ?? used.disk) + storage
   const count = group.together ? group.pending.length : 1
   const wanted = addAmounts({ ...used }, template, count)
   const byTasks = excessOf(wanted, limits)
   // The master also counts other frameworks, and resources that Mesos has reserved for stopped
   // instances. A task that runs on its own reserved resources, or may run on revocable ones, adds
   // nothing to that figure.
-  const consumed = consumedBy(state, top)
-  const mayBorrow = state.workloads.get(group.record)?.rank === 0 && hasRevocable(surveyor.last)
+  const consumed = consumedBy(capacityOf(survey), state.books, top)
+  const mayBorrow = state.workloads.get(group.record)?.rank === 0 && hasRevocable(survey)
   const adds = group.pending[0]?.binding === undefined && !mayBorrow
   const excess =
     byTasks ?? (adds ? excessOf(addAmounts({ ...consumed }, template, count), limits) : undefined)
@@ -327,7 +327,8 @@ export function explainQuota(state: PlacementState, group: TaskGroup): Reason | 
   // such use, because the gang may not fit beside it even after all tasks have ended.
   const hasIdle = group.together && consumed[excess] > used[excess]
   const others = byTasks && !hasIdle ? '' : ', including its idle reservations and other frameworks'
-  const hasVolumes = excess === 'disk' && storage > 0 && hasStorage(surveyor.last, top)
+  const isOfRole = (each: Resource) => topRoleOf(reservationRole(each)) === top
+  const hasVolumes = excess === 'disk' && storage > 0 && survey.storage.some(isOfRole)
   const volumes = hasVolumes ? ', including all its volumes, used or not' : ''
   const fresh = excess === 'disk' ? storage : 0
   const taken = byTasks ? used[excess] - fresh : consumed[excess]
@@ -343,10 +344,6 @@ export function explainQuota(state: PlacementState, group: TaskGroup): Reason | 
   )
 }
 
-function hasStorage(survey: ClusterSurvey | undefined, top: string): boolean {
-  return survey?.storage.some((each) => topRoleOf(reservationRole(each)) === top) === true
-}
-
 /**
  * Undefined unless the group's next task would exceed its role's limit together with the tasks for
  * which room is kept or reserved. Example: the limit is 10 cpus, 4 are in use, and room is kept for
@@ -354,9 +351,10 @@ function hasStorage(survey: ClusterSurvey | undefined, top: string): boolean {
  */
 function explainKeptLimit(state: PlacementState, group: TaskGroup): Reason | undefined {
   const top = topRoleOf(rolesOfName(state.roles, group.name).main)
-  const limits = state.surveyor.last?.limits.get(top)
-  if (limits === undefined) return undefined
-  const wanted = consumedBy(state, top)
+  const survey = state.surveyor.last
+  const limits = survey?.limits.get(top)
+  if (survey === undefined || limits === undefined) return undefined
+  const wanted = consumedBy(capacityOf(survey), state.books, top)
   for (const { role, size, tasks } of state.keptRooms.found)
     if (topRoleOf(role) === top) addAmounts(wanted, size, tasks)
   const wait = state.waits.get(group.name)
@@ -369,19 +367,8 @@ function explainKeptLimit(state: PlacementState, group: TaskGroup): Reason | und
   return because('QUOTA_REACHED', `${limitText(top, limits, excess)}, and ${kept}`)
 }
 
-/**
- * What counts in the quota of a top-level role now. The master's own figure is not used as it is,
- * because that figure includes the role's unanswered offers.
- */
-export function consumedBy({ books, surveyor: { last } }: PlacementState, top: string): Amounts {
-  const others = last && capacityOf(last).consumedByOthers.get(top)
-  return addAmounts(toAmounts(others ?? {}), books.byTopRole.get(top)?.used ?? {})
-}
-
-function hasRevocable(survey: ClusterSurvey | undefined): boolean {
-  const offers = ({ total_resources = [] }: SurveyedAgent) =>
-    total_resources.some(({ revocable }) => revocable)
-  return survey?.agents.some(offers) === true
+function hasRevocable({ agents }: ClusterSurvey): boolean {
+  return agents.some(({ total_resources }) => total_resources?.some(({ revocable }) => revocable))
 }
 
 function limitText(top: string, limits: SomeAmounts, name: keyof Amounts): string {

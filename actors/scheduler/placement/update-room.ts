@@ -24,7 +24,7 @@ import { roleOfTask, rolesOfName, topRoleOf } from '../core/roles.ts'
 import { OUTDATED_MS } from '../core/survey.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { Workload } from '../core/workload.ts'
-import { consumedBy } from './failures.ts'
+import { capacityOf, consumedBy } from './queue/capacity.ts'
 import type { PlacementState } from './state.ts'
 import { type Question, type Trials, trialsOf } from './trial.ts'
 
@@ -72,7 +72,8 @@ function noRoomBeside(state: PlacementState, trials: Trials, update: Update): Re
   const own = isCounted ? { counts: countsOf(trials, update) } : undefined
   const metric = trials.metric('free', { ...question, own })
   const role = topRoleOf(rolesOfName(state.roles, question.name).main)
-  const left = leftOf(trials.survey.limits.get(role) ?? {}, consumedBy(state, role))
+  const consumed = consumedBy(capacityOf(trials.survey), state.books, role)
+  const left = leftOf(trials.survey.limits.get(role) ?? {}, consumed)
   const quota = shortageOf(quotaUseOf(document, 1), left)
   if (metric === undefined && quota === undefined) return undefined
   return because('NO_ROOM_BESIDE', noRoomBesideText(document, count, { metric, quota, role }))

@@ -21,6 +21,7 @@ import {
   atLeastNothing,
   excessOf,
   noAmounts,
+  type SomeAmounts,
 } from '../../../../src/workloads/fit/amounts.ts'
 import type { BookedTask } from '../../core/books.ts'
 import { isEnding, type TaskRecord } from '../../core/task-records.ts'
@@ -218,3 +219,17 @@ export function placesIn(free: Amounts, { cpus, mem, disk, gpus }: Amounts): num
 export function lackingIn(free: Amounts, size: Amounts): Array<keyof Amounts> {
   return AMOUNT_NAMES.filter((name) => size[name] > 0 && size[name] > free[name] + ROUNDING)
 }
+
+/** The smaller amount of each resource. One that `b` does not name is unlimited there. */
+export function leastOf(a: Amounts, b: SomeAmounts): Amounts {
+  const { min } = Math
+  const { cpus = Infinity, mem = Infinity, disk = Infinity, gpus = Infinity } = b
+  return {
+    cpus: min(a.cpus, cpus),
+    mem: min(a.mem, mem),
+    disk: min(a.disk, disk),
+    gpus: min(a.gpus, gpus),
+  }
+}
+
+export const UNLIMITED = { cpus: Infinity, mem: Infinity, disk: Infinity, gpus: Infinity } as const

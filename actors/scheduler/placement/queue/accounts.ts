@@ -24,8 +24,8 @@ import {
 } from '../../../../src/workloads/fit/amounts.ts'
 import { topRoleOf } from '../../core/roles.ts'
 import { isEnding, type TaskRecord } from '../../core/task-records.ts'
-import { Account, placesIn, type ReservedRoom } from './account.ts'
-import type { Capacity, Exclusive, Host } from './capacity.ts'
+import { Account, leastOf, placesIn, type ReservedRoom, UNLIMITED } from './account.ts'
+import { type Capacity, consumedBy, type Host, unusedGuarantees } from './capacity.ts'
 import type { DecisionInput, Want } from './model.ts'
 import { endsInTime, mayPass, mayUseHeld, type PassingFacts } from './passing.ts'
 import type { Shares } from './shares.ts'
@@ -200,18 +200,9 @@ export class Accounts implements PassingFacts {
     return this.#shares.compareShares(role, other) > 0
   }
 
-  /**
-   * What counted in the quota of a top-level role before this decision: the scheduler's tasks, and
-   * all other use.
-   */
-  consumedBy(top: string): Amounts {
-    const own = this.input.books.byTopRole.get(top)?.used ?? {}
-    return addAmounts(toAmounts(own), this.capacity.consumedByOthers.get(top) ?? {})
-  }
-
   /** `consumedBy`, with the starts and claims of this decision. Call it only if a role has a guarantee. */
   consumedNow(top: string): Amounts {
-    const consumed = this.consumedBy(top)
+    const consumed = consumedBy(this.capacity, this.input.books, top)
     for (const { role, size } of this.#cluster!.taken)
       if (topRoleOf(role) === top) addAmounts(consumed, size)
     return consumed
@@ -236,10 +227,8 @@ export class Accounts implements PassingFacts {
   /** With a limit of 10 cpus and 7 consumed, 3 are free. A resource without a limit is infinite. */
   #openLimit(top: string): Account {
     const { capacity, input } = this
-    const free = toAmounts({})
-    for (const name of AMOUNT_NAMES)
-      free[name] = capacity.limits.get(top)?.[name] ?? Number.POSITIVE_INFINITY
-    addAmounts(free, this.consumedBy(top), -1)
+    const free = leastOf(UNLIMITED, capacity.limits.get(top) ?? {})
+    addAmounts(free, consumedBy(capacity, input.books, top), -1)
     // Resources that Mesos has reserved for the role count as consumed even while idle. A task can
     // use them without consuming more, so they are exclusive room on top of `free`.
     const exclusive = capacity.exclusive.filter(({ role }) => topRoleOf(role) === top)
@@ -247,9 +236,6 @@ export class Accounts implements PassingFacts {
   }
 
   /**
-   * The masters offer an unused guarantee to no other role, so the guarantee is exclusive room of
-   * its role.
-   *
    * Example: 10 cpus are idle, and `eng` uses 2 of a guarantee of 6. Then 4 cpus are exclusive to
    * `eng`, and 6 are free for all.
    */
@@ -257,13 +243,9 @@ export class Accounts implements PassingFacts {
     const { capacity, input } = this
     const { all } = input.books
     const free = addAmounts({ ...capacity.size }, all.used, -1)
-    const exclusive: Exclusive[] = [...capacity.exclusive]
-    for (const [role, guarantee] of capacity.guarantees) {
-      const amounts = atLeastNothing(addAmounts(toAmounts(guarantee), this.consumedBy(role), -1))
-      addAmounts(free, amounts, -1)
-      exclusive.push({ role, amounts })
-    }
-    return new Account(free, exclusive, all.tasks)
+    const unused = unusedGuarantees(capacity, input.books)
+    for (const { amounts } of unused) addAmounts(free, amounts, -1)
+    return new Account(free, [...capacity.exclusive, ...unused], all.tasks)
   }
 }
 
@@ -290,14 +272,4 @@ function isOfRole({ role }: Want, { reservation }: ReservedRoom): boolean {
 function extraOfOtherRole({ role }: Want, reserved: ReservedRoom): Amounts {
   const shared = atLeastNothing(leastOf(reserved.extra, reserved.sharedExtra))
   return addAmounts(shared, reserved.guaranteedExtra.get(topRoleOf(role)) ?? {})
-}
-
-function leastOf(a: Amounts, b: Amounts): Amounts {
-  const { min } = Math
-  return {
-    cpus: min(a.cpus, b.cpus),
-    mem: min(a.mem, b.mem),
-    disk: min(a.disk, b.disk),
-    gpus: min(a.gpus, b.gpus),
-  }
 }

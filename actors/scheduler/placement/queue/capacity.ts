@@ -34,6 +34,7 @@ import {
   toAmounts,
   totalOf,
 } from '../../../../src/workloads/fit/amounts.ts'
+import type { Books } from '../../core/books.ts'
 import { topRoleOf } from '../../core/roles.ts'
 import { type ClusterSurvey, idOf, type OwnUse, type SurveyedAgent } from '../../core/survey.ts'
 import { bindingIdOf } from '../../data/volumes/bindings.ts'
@@ -45,7 +46,6 @@ export interface Capacity {
   readonly byId: ReadonlyMap<string, Host>
   /** The sum of `size` over all hosts. */
   readonly size: Amounts
-  readonly hasGpus: boolean
   /** The exclusive room of all hosts, summed by role. */
   readonly exclusive: readonly Exclusive[]
   /** The hosts on which other frameworks use resources. */
@@ -127,9 +127,24 @@ const capacities = new WeakMap<ClusterSurvey, Capacity>()
 
 /** A survey never changes, so its capacity is computed once, and serves many decisions. */
 export function capacityOf(survey: ClusterSurvey): Capacity {
-  const capacity = capacities.get(survey) ?? measure(survey)
-  capacities.set(survey, capacity)
-  return capacity
+  return capacities.getOrInsertComputed(survey, measure)
+}
+
+/**
+ * What counts in the quota of a top-level role: the scheduler's tasks, and all other use. The
+ * master's own figure is not used as it is, because that figure includes unanswered offers.
+ */
+export function consumedBy(capacity: Capacity, books: Books, top: string): Amounts {
+  const own = books.byTopRole.get(top)?.used ?? {}
+  return addAmounts(toAmounts(own), capacity.consumedByOthers.get(top) ?? {})
+}
+
+/** The masters offer an unused guarantee to no other role, so it is exclusive room of its role. */
+export function unusedGuarantees(capacity: Capacity, books: Books): Exclusive[] {
+  return [...capacity.guarantees].map(([role, all]) => {
+    const unused = addAmounts(toAmounts(all), consumedBy(capacity, books, role), -1)
+    return { role, amounts: atLeastNothing(unused) }
+  })
 }
 
 function measure(survey: ClusterSurvey): Capacity {
@@ -142,7 +157,6 @@ function measure(survey: ClusterSurvey): Capacity {
     hosts,
     byId: new Map(hosts.map((host) => [host.id, host])),
     size: totalOf(hosts.map(({ size }) => size)),
-    hasGpus: survey.total.gpus > 0,
     exclusive: [...byRole].map(([role, all]) => ({
       role,
       amounts: totalOf(all.map(({ amounts }) => amounts)),

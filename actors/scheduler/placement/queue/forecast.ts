@@ -13,7 +13,6 @@
  */
 import { expectedRemaining } from '../../../../src/base/remaining.ts'
 import {
-  AMOUNT_NAMES,
   type Amounts,
   addAmounts,
   atLeastNothing,
@@ -24,7 +23,7 @@ import {
 import type { BookedTask } from '../../core/books.ts'
 import { topRoleOf } from '../../core/roles.ts'
 import type { Workload } from '../../core/workload.ts'
-import { type Account, placesIn } from './account.ts'
+import { type Account, leastOf, placesIn } from './account.ts'
 import type { Accounts } from './accounts.ts'
 import type { Awaits, Want } from './model.ts'
 
@@ -228,8 +227,7 @@ export class Forecaster {
     return (task) => {
       const left = beyondGuarantee.get(task.topRole)
       if (left === undefined) return task
-      const size = { ...task.size }
-      for (const name of AMOUNT_NAMES) size[name] = Math.min(size[name], left[name])
+      const size = leastOf(task.size, left)
       addAmounts(left, size, -1)
       return { ...task, size }
     }
