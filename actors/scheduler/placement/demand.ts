@@ -33,7 +33,6 @@ import { SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import { wantedPorts } from '../../../src/workloads/network.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'
-import { ownStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import type { PendingTask, VolumeBinding } from '../core/groups.ts'
 import { nextTemplateOf, siblingsOf, type TaskGroup } from '../core/groups.ts'
@@ -41,6 +40,7 @@ import { roleOfTask, topRoleOf } from '../core/roles.ts'
 import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import { tieOf } from '../data/ties.ts'
 import { volumeId } from '../data/volumes/bindings.ts'
+import { newVolumesMb } from './fit.ts'
 import { OVERDUE_MS } from './queue/claims.ts'
 import type { Claim } from './queue/model.ts'
 import { isLimited, spreadingOf } from './spread.ts'
@@ -217,7 +217,7 @@ function awaitedPlaces({ cx, roles }: PlacementState, waiter: Waiter): Need[] {
   if (!roles.has(role) || !group.pending.some((task) => task.version === version)) return []
   const template = group.template(version)
   const need = needOf(template, group.place, role)
-  const disk = Object.values(ownStorage(template) ?? {}).reduce((a, b) => a + b, need.disk ?? 0)
+  const disk = (need.disk ?? 0) + newVolumesMb(template)
   // The master preempts nothing for a revocable need, and the class "spare" must not cause a
   // preemption.
   const kind = {
@@ -319,10 +319,7 @@ function needWithStorage(
     const { binding, size = 0 } = data.namedStorage.get(name) ?? {}
     return binding === undefined ? size : []
   })
-  const own = Object.entries(ownStorage(template) ?? {}).flatMap(([folder, size]) =>
-    Object.hasOwn(home?.volumes ?? {}, folder) ? [] : size,
-  )
-  const disk = [...own, ...named].reduce((sum, mb) => sum + mb, need.disk ?? 0)
+  const disk = named.reduce((sum, mb) => sum + mb, (need.disk ?? 0) + newVolumesMb(template, home))
   if (home === undefined) return { ...need, disk }
   const volumes = Object.keys(home.volumes).map((folder) => ({ id: volumeId(home, folder) }))
   return { ...need, disk, volumes }

@@ -42,7 +42,7 @@ import {
 import { quotaExcess } from '../../../src/workloads/fit/quota.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
-import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
+import { usesStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
 import { nextTemplateOf, type PendingTask, siblingsOf, type TaskGroup } from '../core/groups.ts'
 import { because } from '../core/reasons.ts'
@@ -53,6 +53,7 @@ import type { DataState } from '../data/state.ts'
 import { holderText } from '../data/subjects.ts'
 import { barredAgents, storageNeeds, type Tie, tieOf } from '../data/ties.ts'
 import { explainObstacle } from '../data/watch.ts'
+import { newVolumesMb } from './fit.ts'
 import { explainHeldOffers, type SeesFramework } from './held-offers.ts'
 import { KEPT_AFTER_MS } from './kept-rooms.ts'
 import { capacityOf, consumedBy, Host, unusedGuarantees } from './queue/capacity.ts'
@@ -381,10 +382,7 @@ function newStorageOf(
   group: TaskGroup,
   template: Template,
 ): number {
-  const present = group.pending[0]?.binding?.volumes ?? {}
-  let total = 0
-  for (const [folder, size] of Object.entries(ownStorage(template) ?? {}))
-    if (!Object.hasOwn(present, folder)) total += size
+  let total = newVolumesMb(template, group.pending[0]?.binding)
   for (const [name, size = 0] of storageOf(group.name, template))
     if (colocations.bindingOf(name) === undefined) total += namedStorage.get(name)?.size ?? size
   return total

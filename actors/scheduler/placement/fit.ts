@@ -265,6 +265,13 @@ export function shapeOf({ template, features, isSpare }: PlacementRequest): obje
   return [amountsOf(template, isSpare), wantedPorts(template.ports), features]
 }
 
+/** The total size of the instance's own volumes that `home` does not have yet, MB. */
+export function newVolumesMb(template: Template, home?: VolumeBinding): number {
+  return Object.entries(ownStorage(template) ?? {})
+    .filter(([folder]) => !Object.hasOwn(home?.volumes ?? {}, folder))
+    .reduce((sum, [, mb]) => sum + mb, 0)
+}
+
 function amountsOf(template: Template, isSpare = false) {
   const { cpus, mem, disk, gpus = 0 } = launchAmounts(template)
   return { cpus, mem, disk, gpus, revocable: isSpare }

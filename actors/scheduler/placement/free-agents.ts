@@ -12,8 +12,7 @@
  */
 import type { SomeAmounts } from '../../../src/workloads/fit/amounts.ts'
 import { lastingAmounts } from '../../../src/workloads/parts.ts'
-import { ownStorage } from '../../../src/workloads/storage.ts'
-import type { Placement, PlacementRequest, RemainingOffer } from './fit.ts'
+import { newVolumesMb, type Placement, type PlacementRequest, type RemainingOffer } from './fit.ts'
 import { OfferPool, placeOn, SpreadWalk, siblingsOn } from './search.ts'
 import type { PlacementState } from './state.ts'
 import { freeAgents } from './survey.ts'
@@ -118,8 +117,7 @@ function occupy(pool: OfferPool, { template, binding }: PlacementRequest, placed
   // An instance with data runs on resources that are reserved with its storage, so it takes only
   // ports from the free room.
   const amounts: SomeAmounts = binding?.used ? {} : lastingAmounts(template)
-  const volumes = binding?.used ? [] : Object.values(ownStorage(template) ?? {})
-  const disk = volumes.reduce((sum, size) => sum + size, amounts.disk ?? 0)
+  const disk = binding?.used ? 0 : (amounts.disk ?? 0) + newVolumesMb(template)
   for (const agent of pool.onAgent(placed.offer.agent_id.value).offers)
     agent.occupy({ ...amounts, disk }, Object.values(placed.ports))
 }

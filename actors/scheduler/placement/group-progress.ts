@@ -37,7 +37,7 @@ import { type ClusterSurvey, idOf } from '../core/survey.ts'
 import { barredAgents, stickyHostOfTask, storageNeeds, tieOf } from '../data/ties.ts'
 import { bindingIdOf } from '../data/volumes/bindings.ts'
 import type { FirstHosts } from './colocated-host.ts'
-import type { PlacementRequest } from './fit.ts'
+import { newVolumesMb, type PlacementRequest } from './fit.ts'
 import type { FreeAgents } from './free-agents.ts'
 import type { Want } from './queue/model.ts'
 import { type OfferPool, OfferSearch, placeAll } from './search.ts'
@@ -302,10 +302,8 @@ function bindingFor(
  */
 function sharedSizeOf({ template, binding }: PlacementRequest, survey?: ClusterSurvey): Amounts {
   const size = toAmounts(launchAmounts(template))
-  const volumes = ownStorage(template)
-  if (volumes === undefined) return size
-  for (const [folder, mb] of Object.entries(volumes))
-    if (!binding?.used || !Object.hasOwn(binding.volumes, folder)) size.disk += mb
+  if (ownStorage(template) === undefined) return size
+  size.disk += newVolumesMb(template, binding?.used ? binding : undefined)
   if (!binding?.used) return size
   const reserved = (survey?.storage ?? []).filter((each) => bindingIdOf(each) === binding.id)
   // The survey is older than the instance's reserved resources, which are then taken to be enough.

@@ -19,7 +19,6 @@ import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraint
 import { type Obstacle, obstacleText, shortageOf } from '../../../src/workloads/fit/obstacles.ts'
 import { launchAmounts } from '../../../src/workloads/parts.ts'
 import type { WorkloadDocuments } from '../../../src/workloads/spec.ts'
-import { ownStorage } from '../../../src/workloads/storage.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { FRESH_MS, idOf } from '../core/survey.ts'
 import type { Change } from '../core/workload.ts'
@@ -28,6 +27,7 @@ import { colocationsAfter, withSizesOf } from '../data/documents.ts'
 import { commandFor } from '../data/subjects.ts'
 import { storageNeeds } from '../data/ties.ts'
 import { tryMembers } from './colocated-host.ts'
+import { newVolumesMb } from './fit.ts'
 import type { PlacementState } from './state.ts'
 import { type Trials, trialsOf } from './trial.ts'
 
@@ -121,7 +121,7 @@ function amountsToPlace(
     const missing = count - running - reserved.length
     if (missing <= 0) continue
     addAmounts(sum, launchAmounts(template), missing)
-    for (const size of Object.values(ownStorage(template) ?? {})) sum.disk += missing * size
+    sum.disk += missing * newVolumesMb(template)
     for (const need of storageNeeds(state.data, name, template))
       if (need.binding?.used !== true) named.set(need.name, need.size)
   }
