@@ -30,6 +30,7 @@ import {
 } from '../../../src/workloads/fit/amounts.ts'
 import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
 import {
+  type HostObstacle,
   idleMetricText,
   isRuledOut,
   type Metric,
@@ -56,9 +57,10 @@ import { explainObstacle } from '../data/watch.ts'
 import { newVolumesMb } from './fit.ts'
 import { explainHeldOffers, type SeesFramework } from './held-offers.ts'
 import { KEPT_AFTER_MS } from './kept-rooms.ts'
-import { capacityOf, consumedBy, Host, unusedGuarantees } from './queue/capacity.ts'
-import { explainBarrier, explainKeptRoom, explainReservation } from './reserved.ts'
+import { capacityOf, consumedBy, unusedGuarantees } from './queue/capacity.ts'
+import { entryOf, explainBarrier, explainKeptRoom, explainReservation } from './reserved.ts'
 import type { PlacementState } from './state.ts'
+import { wholeAgent } from './survey.ts'
 import { type Question, trialsOf } from './trial.ts'
 
 /**
@@ -106,8 +108,7 @@ export function explainWait(
   const reserved = group.together ? undefined : explainReservation(state, group)
   const kept = explainKeptRoom(state, group) ?? reserved
   if (kept !== undefined) return [kept, ...reasons]
-  const wait = state.waits.get(group.name)
-  const obstacle = wait && state.decision.entries.get(wait)?.obstacle
+  const { obstacle } = entryOf(state, group) ?? {}
   if (first !== undefined || (state.keptRooms.found.length === 0 && obstacle === undefined))
     return reasons
   const keptLimit = explainKeptLimit(state, group)
@@ -212,7 +213,7 @@ function lackOfRoom(state: PlacementState, group: TaskGroup): Reason | undefined
   const wait = state.waits.get(group.name)
   const own = group.together ? explainReservation(state, group) : undefined
   if (own !== undefined) return own
-  const { obstacle } = (wait && state.decision.entries.get(wait)) ?? {}
+  const { obstacle } = entryOf(state, group) ?? {}
   if (obstacle?.reservation.want.waiter.group.together)
     return explainBarrier(obstacle.reservation, group.name)
   const metric = metricOf(state, group)
@@ -239,17 +240,12 @@ function withInactive(
 ): Metric {
   if (survey.inactive.size === 0 || !metric.hosts.every(isRuledOut)) return metric
   const constraints = new Constraints(place, state.master.region)
+  const counts = new SpreadCounts([])
   const inactive = survey.registered
-    .filter(
-      (each) => !each.active && !constraints.broken(new Host(each).agent, new SpreadCounts([])),
-    )
-    .map(({ agent_info, deactivated }) => {
+    .filter((each) => !each.active && !constraints.broken(wholeAgent(each, '*'), counts))
+    .map(({ agent_info, deactivated }): HostObstacle => {
       const reason = deactivated ? 'is drained or deactivated' : 'is not connected'
-      return {
-        host: agent_info.hostname,
-        obstacle: { kind: 'barred', reason } as const,
-        isBusy: false,
-      }
+      return { host: agent_info.hostname, obstacle: { kind: 'barred', reason }, isBusy: false }
     })
   return { ...metric, hosts: [...inactive, ...metric.hosts] }
 }
@@ -358,8 +354,7 @@ function explainKeptLimit(state: PlacementState, group: TaskGroup): Reason | und
   const wanted = consumedBy(capacityOf(survey), state.books, top)
   for (const { role, size, tasks } of state.keptRooms.found)
     if (topRoleOf(role) === top) addAmounts(wanted, size, tasks)
-  const wait = state.waits.get(group.name)
-  const { obstacle } = (wait && state.decision.entries.get(wait)) ?? {}
+  const { obstacle } = entryOf(state, group) ?? {}
   if (obstacle?.isLimit)
     addAmounts(wanted, obstacle.reservation.want.size, obstacle.reservation.want.count)
   const excess = excessOf(addAmounts(wanted, nextTemplateOf(group)), limits)

@@ -31,7 +31,7 @@ import { portsToLeave } from './host-ports.ts'
 import { Launcher } from './launch/launcher.ts'
 import type { Launch } from './launch/placed.ts'
 import { Pools } from './pools.ts'
-import { capacityOf } from './queue/capacity.ts'
+import { hostOf } from './queue/capacity.ts'
 import { CLAIM_MS, OVERDUE_MS } from './queue/claims.ts'
 import { decide } from './queue/decision.ts'
 import {
@@ -288,7 +288,7 @@ function awaitsSurvey(state: PlacementState, waiters: readonly Waiter[]): boolea
   const freshMs = isStrict || hasNewAgent(state) ? RECENT_MS : FRESH_MS
   surveyor.keepFresh(freshMs)
   if (!surveyor.isFresh(spreads ? freshMs : OUTDATED_MS)) return true
-  if (surveyor.last !== undefined) for (const each of uncounted) refreshPlaces(each, surveyor.last)
+  for (const each of uncounted) refreshPlaces(state, each)
   return false
 }
 
@@ -298,10 +298,9 @@ function mayHaveGpus({ knowsGpus, surveyor: { last } }: PlacementState): boolean
 }
 
 /** Whether an agent has made an offer that the last survey does not know. */
-function hasNewAgent({ offers, surveyor: { last } }: PlacementState): boolean {
-  if (last === undefined) return false
-  const { byId } = capacityOf(last)
-  return [...offers.values()].some(({ agent_id }) => !byId.has(agent_id.value))
+function hasNewAgent(state: PlacementState): boolean {
+  const isNew = ({ agent_id }: Offer) => hostOf(state, agent_id.value) === undefined
+  return state.surveyor.last !== undefined && state.offers.values().some(isNew)
 }
 
 /**

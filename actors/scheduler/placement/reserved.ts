@@ -21,9 +21,9 @@ import { because } from '../core/reasons.ts'
 import { roleOfTask } from '../core/roles.ts'
 import { tieOf } from '../data/ties.ts'
 import type { KeptRoom } from './kept-rooms.ts'
-import { capacityOf } from './queue/capacity.ts'
+import { hostOf } from './queue/capacity.ts'
 import { reservationOf } from './queue/findings.ts'
-import type { Reservation } from './queue/model.ts'
+import type { QueueEntry, Reservation } from './queue/model.ts'
 import type { PlacementState } from './state.ts'
 import type { Wait } from './waiter.ts'
 
@@ -37,10 +37,9 @@ type Room = Pick<KeptRoom, 'agentId' | 'hostname' | 'missing'>
  * because the quota explains that wait.
  */
 export function explainReservation(state: PlacementState, group: TaskGroup): Reason | undefined {
-  const { waits, decision, surveyor } = state
-  const wait = waits.get(group.name)
-  const reservation = wait && reservationOf(decision, wait)
-  if (reservation === undefined || surveyor.last === undefined) return undefined
+  const wait = state.waits.get(group.name)
+  const reservation = wait && reservationOf(state.decision, wait)
+  if (reservation === undefined) return undefined
   const { places, missing } = reservation
   if (group.together) {
     const message =
@@ -49,9 +48,8 @@ export function explainReservation(state: PlacementState, group: TaskGroup): Rea
         : `is next, and holds free resources until all ${group.pending.length} tasks fit`
     return because('HOLDS_RESOURCES', message)
   }
-  const { byId } = capacityOf(surveyor.last)
   const rooms = [...places.keys()].flatMap((id) => {
-    const hostname = byId.get(id)?.agent.offer.hostname
+    const hostname = hostOf(state, id)?.agent.offer.hostname
     return hostname === undefined ? [] : { agentId: id, hostname, missing: missing.get(id) ?? {} }
   })
   return explainRooms(state, group, rooms)
@@ -79,11 +77,11 @@ function roomText({ hostname, missing }: Room): string {
 function couldMastersHelp(state: PlacementState, group: TaskGroup, rooms: readonly Room[]) {
   const { master, surveyor, books } = state
   if (master.isPreempting || surveyor.last === undefined) return !master.isPreempting
-  const { byId } = capacityOf(surveyor.last)
   const isOther = (each: BookedTask) => !isOfRole(each, group)
   return rooms.some(
     ({ agentId }) =>
-      byId.get(agentId)?.foreign.cpus || books.byAgent.get(agentId)?.tasks.values().some(isOther),
+      hostOf(state, agentId)?.foreign.cpus ||
+      books.byAgent.get(agentId)?.tasks.values().some(isOther),
   )
 }
 
@@ -106,16 +104,15 @@ export function explainPreemption(
 
 /** Undefined unless a reservation keeps the group from a suitable agent with a lower class of its role. */
 function explainSpared(state: PlacementState, wait: Wait): { readonly reason: Reason } | undefined {
-  const { decision, books, workloads, surveyor } = state
+  const { decision, books, workloads } = state
   const { group } = wait
-  if (!decision.preemptions.has(wait) || surveyor.last === undefined) return undefined
+  if (!decision.preemptions.has(wait)) return undefined
   const rank = workloads.get(group.record)?.rank ?? 0
   const isLower = (each: BookedTask) => each.workload.rank < rank && isOfRole(each, group)
-  const { byId } = capacityOf(surveyor.last)
   const agentId = (decision.entries.get(wait)?.barriers ?? [])
     .flatMap(({ places }) => [...places.keys()])
     .find((id) => books.byAgent.get(id)?.tasks.values().some(isLower) && suits(state, group, id))
-  const host = agentId && byId.get(agentId)?.agent.offer.hostname
+  const host = agentId && hostOf(state, agentId)?.agent.offer.hostname
   if (!host) return undefined
   const message = `may not preempt on ${host}, which is reserved for other work`
   return { reason: because('QUEUED_BEHIND', message) }
@@ -147,11 +144,9 @@ export function explainBarrier({ want, startMs }: Reservation, name: string): Re
  * wait and one room is kept, only the first job gets this reason.
  */
 export function explainKeptRoom(state: PlacementState, group: TaskGroup): Reason | undefined {
-  const { waits, decision } = state
-  const wait = waits.get(group.name)
-  let rooms = wait === undefined ? [] : keptRoomsFor(state, group)
-  const position = (wait && decision.entries.get(wait)?.position) ?? 0
-  for (const [other, entry] of rooms.length > 0 ? decision.entries : []) {
+  const position = entryOf(state, group)?.position ?? 0
+  let rooms = state.waits.has(group.name) ? keptRoomsFor(state, group) : []
+  for (const [other, entry] of rooms.length > 0 ? state.decision.entries : []) {
     if (entry.position >= position) continue
     const taken = keptRoomsFor(state, other.group)
     rooms = rooms.filter(({ agentId }) => !taken.some((each) => each.agentId === agentId))
@@ -183,9 +178,14 @@ function suits(state: PlacementState, group: TaskGroup, agentId: string): boolea
   const only = task.binding?.used
     ? task.binding.agent_id
     : tieOf(state.data, group, task)?.host?.agent_id
-  const constraints = new Constraints(group.place, state.master.region)
-  const hosts = state.surveyor.last && capacityOf(state.surveyor.last).byId
-  const { agent } = hosts?.get(agentId) ?? {}
   if ((only ?? agentId) !== agentId) return false
+  const agent = hostOf(state, agentId)?.agent
+  const constraints = new Constraints(group.place, state.master.region)
   return !(agent && constraints.broken(agent, new SpreadCounts([])))
+}
+
+/** What the last decision has noted about the group, if the group waits. */
+export function entryOf(state: PlacementState, { name }: TaskGroup): QueueEntry | undefined {
+  const wait = state.waits.get(name)
+  return wait && state.decision.entries.get(wait)
 }

@@ -20,7 +20,7 @@ import { countedAttributes } from '../../../src/workloads/fit/constraints.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { TaskGroup } from '../core/groups.ts'
 import { topRoleOf } from '../core/roles.ts'
-import type { ClusterSurvey } from '../core/survey.ts'
+import { hostOf } from './queue/capacity.ts'
 import type { PlacementState } from './state.ts'
 import type { Spreading, Waiter } from './waiter.ts'
 
@@ -150,11 +150,10 @@ export function lacksPlaces({ group, isLasting }: Waiter): boolean {
  * Records the missing attributes: each running task gets the values that its agent has in the
  * survey.
  */
-export function refreshPlaces({ group }: Waiter, { agents }: ClusterSurvey): void {
+export function refreshPlaces(state: PlacementState, { group }: Waiter): void {
   const names = countedAttributes(group.place)
-  const infos = new Map(agents.map(({ agent_info }) => [agent_info.id?.value, agent_info]))
   for (const task of group.members) {
-    const info = infos.get(task.agent_id)
-    if (info !== undefined) task.places = placesOf(names, info)
+    const host = hostOf(state, task.agent_id)
+    if (host !== undefined) task.places = placesOf(names, host.agent.offer)
   }
 }

@@ -29,17 +29,16 @@ export function parentTaskOf({ labels }: FrameworkInfo): string | undefined {
   return labels?.labels?.find(({ key }) => key === PARENT_TASK_LABEL)?.value
 }
 
-/**
- * The resources that a new task of the role could get: no volumes, and nothing that is reserved for
- * another role or for an instance with storage.
- */
-export function usableBy(role: string, resources: readonly Resource[] = []): Resource[] {
+/** The resources that new tasks compete for: no volumes, and nothing that is reserved with them. */
+export function unboundIn(resources: readonly Resource[] = []): Resource[] {
   return resources
     .map((each) => upgrade(each))
-    .filter(
-      (each) =>
-        isAllocatableTo(each, role) && !isPersistentVolume(each) && bindingIdOf(each) === undefined,
-    )
+    .filter((each) => !isPersistentVolume(each) && bindingIdOf(each) === undefined)
+}
+
+/** The unbound resources that are not reserved for another role. */
+export function usableBy(role: string, resources?: readonly Resource[]): Resource[] {
+  return unboundIn(resources).filter((each) => isAllocatableTo(each, role))
 }
 
 /**

@@ -20,7 +20,7 @@ import { featuresOf, missingInOffer } from '../../../src/workloads/fit/features.
 import type { Place } from '../../../src/workloads/spec.ts'
 import { nextTemplateOf, siblingsOf } from '../core/groups.ts'
 import { type ClusterSurvey, OUTDATED_MS } from '../core/survey.ts'
-import { capacityOf } from './queue/capacity.ts'
+import { hostOf } from './queue/capacity.ts'
 import type { PlacementState } from './state.ts'
 import { wholeAgent } from './survey.ts'
 import type { Waiter } from './waiter.ts'
@@ -55,7 +55,7 @@ export function unsuitedHosts(
   surveyor.keepFresh(OUTDATED_MS)
   const survey = surveyor.last
   const reserved = [...(reservedAgents ?? [])].flatMap(
-    (id) => (survey && capacityOf(survey).byId.get(id))?.agent.offer.hostname ?? [],
+    (id) => hostOf(state, id)?.agent.offer.hostname ?? [],
   )
   const unfit = needsSurvey ? unfitHosts(state, waiter, needsDomains) : []
   if (survey !== undefined && reserved.length + unfit.length <= HOSTS_MAX)

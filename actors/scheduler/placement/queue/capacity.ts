@@ -1,26 +1,9 @@
-/**
- * Works out the *capacity*: what the agents and the quotas leave to this scheduler when everybody
- * else's use is subtracted. The source is one *survey*, the master's last answer about agents and
- * quotas.
- *
- * A decision of the queue subtracts the *books*, the current sums of the scheduler's own tasks,
- * from the capacity. So its figures follow the scheduler's tasks at once, and only the use of other
- * frameworks is as old as the survey.
- *
- * Example: the survey shows an agent of 16 cpus with 10 allocated, and the books had 6 there at
- * that time. Other frameworks use 4, so the agent's `size` is 12. If the books later say 9, then 3
- * are free.
- */
-
-import type { Resource } from '../../../../protocol/v1/index.ts'
 import {
-  isPersistentVolume,
   isReserved,
   portRanges,
   type RangeList,
   reservationRole,
   subtractRanges,
-  upgrade,
 } from '../../../../src/resources/index.ts'
 import {
   AMOUNT_NAMES,
@@ -36,10 +19,10 @@ import {
 } from '../../../../src/workloads/fit/amounts.ts'
 import type { Books } from '../../core/books.ts'
 import { topRoleOf } from '../../core/roles.ts'
+import type { Core } from '../../core/state.ts'
 import { type ClusterSurvey, idOf, type OwnUse, type SurveyedAgent } from '../../core/survey.ts'
-import { bindingIdOf } from '../../data/volumes/bindings.ts'
-import { RemainingOffer } from '../fit.ts'
-import { hasGpus, wholeOffer } from '../survey.ts'
+import type { RemainingOffer } from '../fit.ts'
+import { hasGpus, unboundIn, wholeAgent } from '../survey.ts'
 
 export interface Capacity {
   readonly hosts: readonly Host[]
@@ -87,7 +70,8 @@ export class Host {
 
   /** @param own what the books had for the agent at the time of the survey */
   constructor(agent: SurveyedAgent, own: Partial<OwnUse> = {}) {
-    const [total, allocated] = [common(agent.total_resources), common(agent.allocated_resources)]
+    const total = unboundIn(agent.total_resources)
+    const allocated = unboundIn(agent.allocated_resources)
     this.#surveyed = agent
     this.#own = own
     this.id = idOf(agent)
@@ -105,7 +89,7 @@ export class Host {
 
   /** The agent as an offer, for checks of its name, attributes and features. Most are never checked. */
   get agent(): RemainingOffer {
-    this.#agent ??= new RemainingOffer(wholeOffer(this.#surveyed, '*'))
+    this.#agent ??= wholeAgent(this.#surveyed, '*')
     return this.#agent
   }
 
@@ -128,6 +112,11 @@ const capacities = new WeakMap<ClusterSurvey, Capacity>()
 /** A survey never changes, so its capacity is computed once, and serves many decisions. */
 export function capacityOf(survey: ClusterSurvey): Capacity {
   return capacities.getOrInsertComputed(survey, measure)
+}
+
+/** Undefined unless the last survey has the agent as active. */
+export function hostOf({ surveyor: { last } }: Core, agentId: string): Host | undefined {
+  return last && capacityOf(last).byId.get(agentId)
 }
 
 /**
@@ -166,16 +155,6 @@ function measure(survey: ClusterSurvey): Capacity {
     guarantees: survey.guarantees,
     consumedByOthers: consumedByOthers(survey),
   }
-}
-
-/**
- * The resources that queued work can compete for: no volumes, and nothing that is reserved for an
- * instance with storage.
- */
-function common(resources: readonly Resource[] = []): Resource[] {
-  return resources
-    .map((each) => upgrade(each))
-    .filter((each) => !isPersistentVolume(each) && bindingIdOf(each) === undefined)
 }
 
 /**
