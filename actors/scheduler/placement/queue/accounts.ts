@@ -34,9 +34,7 @@ import { hasFixedPort, portsOf } from './slots.ts'
 export class Accounts implements PassingFacts {
   readonly input: DecisionInput
   readonly capacity: Capacity
-  readonly nowMs: number
-  readonly monotonicMs: number
-  readonly #shares: Shares
+  readonly shares: Shares
   readonly #agents = new Map<Host, Account>()
   readonly #limits = new Map<string, Account>()
   readonly #cluster: Account | undefined
@@ -44,9 +42,7 @@ export class Accounts implements PassingFacts {
   constructor(input: DecisionInput, capacity: Capacity, shares: Shares) {
     this.input = input
     this.capacity = capacity
-    this.nowMs = input.nowMs
-    this.monotonicMs = input.monotonicMs
-    this.#shares = shares
+    this.shares = shares
     this.#cluster = capacity.guarantees.size > 0 ? this.#openCluster() : undefined
     // An instance that has just crashed claims its former room before any waiter has a turn.
     for (const { agentId, role, size } of input.restarts) {
@@ -58,20 +54,14 @@ export class Accounts implements PassingFacts {
   }
 
   agent(host: Host): Account {
-    const known = this.#agents.get(host)
-    if (known !== undefined) return known
-    const account = this.#openAgent(host)
-    this.#agents.set(host, account)
-    return account
+    return this.#agents.get(host) ?? this.#agents.getOrInsert(host, this.#openAgent(host))
   }
 
   /** The account of the limit of the role's top-level role. Undefined if there is no limit. */
   limit(role: string): Account | undefined {
     const top = topRoleOf(role)
     if (!this.capacity.limits.has(top)) return undefined
-    const account = this.#limits.get(top) ?? this.#openLimit(top)
-    this.#limits.set(top, account)
-    return account
+    return this.#limits.getOrInsertComputed(top, () => this.#openLimit(top))
   }
 
   /** The accounts that a task of the role needs room in, whichever agent the task gets. */
@@ -147,7 +137,7 @@ export class Accounts implements PassingFacts {
     for (const account of charged) {
       const taken = account.take(want)
       for (const reserved of account.reservedRooms) {
-        if (endsInTime(want, reserved, this.nowMs)) continue
+        if (endsInTime(want, reserved, this.input.nowMs)) continue
         const guaranteed = reserved.guaranteedExtra.get(topRoleOf(want.role)) ?? noAmounts()
         const covered = leastOf(guaranteed, taken)
         const rest = addAmounts({ ...taken }, covered, -1)
@@ -194,10 +184,6 @@ export class Accounts implements PassingFacts {
     if (covered.length === 0) return false
     const after = addAmounts(this.consumedNow(top), size, count)
     return covered.every((name) => !excessOf(after, { [name]: guarantee?.[name] }))
-  }
-
-  hasLargerShare(role: string, other: string): boolean {
-    return this.#shares.compareShares(role, other) > 0
   }
 
   /** `consumedBy`, with the starts and claims of this decision. Call it only if a role has a guarantee. */

@@ -95,7 +95,7 @@ export class Claims {
    * claim again at 8 s.
    */
   claim(want: Want): boolean {
-    const { monotonicMs } = this.#accounts
+    const { monotonicMs } = this.#accounts.input
     const kind = kindOf(want)
     const { sinceMs = monotonicMs, ...attempt } = this.#attemptOf(kind)
     if (attempt.lapses > 0 && !this.attempts.has(kind)) this.attempts.set(kind, attempt)
@@ -124,7 +124,7 @@ export class Claims {
   }
 
   #isPaused({ pausedUntilMs }: ClaimAttempt): boolean {
-    return this.#accounts.monotonicMs < pausedUntilMs
+    return this.#accounts.input.monotonicMs < pausedUntilMs
   }
 
   /**

@@ -107,7 +107,7 @@ export class Forecaster {
     for (const { size, likelyMs, endMs } of times.length < most ? this.#awaitedOn(account) : []) {
       addAmounts(free, size)
       isSure &&= Number.isFinite(endMs)
-      note(isSure ? likelyMs : 2 * likelyMs - this.#accounts.nowMs)
+      note(isSure ? likelyMs : 2 * likelyMs - this.#accounts.input.nowMs)
       if (times.length === most) break
     }
     return times
@@ -243,7 +243,7 @@ export class Forecaster {
    * the update, two instances leave only 2 cpus, but the gang keeps its reservation.
    */
   #ofRunning({ workload, task, size, serial, topRole }: BookedTask): AwaitedTask | undefined {
-    const { nowMs } = this.#accounts
+    const { nowMs } = this.#accounts.input
     const { awaits, isReserving, inheritedMs = Number.POSITIVE_INFINITY } = this.#options
     if (task.state === 'unreachable') return undefined
     if (task.ending) return { size, topRole, endMs: nowMs, likelyMs: nowMs, isOlderJob: false }
@@ -263,7 +263,7 @@ export class Forecaster {
    * For a task that has started or claimed in this decision. Such a task is always a later task.
    */
   #ofNew({ waiter: { workload, group }, size, role }: Want): AwaitedTask {
-    const endMs = this.#accounts.nowMs + 1000 * (group.timeLimit ?? Number.POSITIVE_INFINITY)
+    const endMs = this.#accounts.input.nowMs + 1000 * (group.timeLimit ?? Number.POSITIVE_INFINITY)
     return { size, topRole: topRoleOf(role), ...this.#estimated(workload, endMs, 0, true) }
   }
 
@@ -278,7 +278,7 @@ export class Forecaster {
    * With `isBounded`, only rules 2 and 4 apply.
    */
   #estimated(workload: Workload, endMs: number, ageMs: number, isLater: boolean) {
-    const { nowMs } = this.#accounts
+    const { nowMs } = this.#accounts.input
     const { isBounded } = this.#options
     const remaining = this.#arrays.get(workload)
     let likelyMs = endMs

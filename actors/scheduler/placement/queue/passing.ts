@@ -10,7 +10,8 @@
 import { topRoleOf } from '../../core/roles.ts'
 import type { Waiter } from '../waiter.ts'
 import type { ReservedRoom } from './account.ts'
-import type { Want } from './model.ts'
+import type { DecisionInput, Want } from './model.ts'
+import type { Shares } from './shares.ts'
 
 /**
  * How long jobs may pass a service of their own role that waits for an older job, from the first
@@ -20,10 +21,9 @@ const PASSING_MS = 60_000
 
 /** What the rules need to know about the cluster. */
 export interface PassingFacts {
-  readonly nowMs: number
-  readonly monotonicMs: number
+  readonly input: DecisionInput
+  readonly shares: Shares
   isGuaranteed(want: Want): boolean
-  hasLargerShare(role: string, other: string): boolean
 }
 
 /**
@@ -71,7 +71,7 @@ export function mayPass(want: Want, reserved: ReservedRoom, facts: PassingFacts)
   const { waiter } = want
   const { awaitsOlderJob, isGuaranteed, passedMs, want: reservedFor } = reserved.reservation
   const reserver = reservedFor.waiter
-  if (endsInTime(want, reserved, facts.nowMs) || outranks(waiter, reserver)) return true
+  if (endsInTime(want, reserved, facts.input.nowMs) || outranks(waiter, reserver)) return true
   // A service that is down matters more than the start of other work.
   if (waiter.isLasting) return !outranks(reserver, waiter) || waiter.role !== reserver.role
   const isOtherRole = topRoleOf(waiter.role) !== topRoleOf(reserver.role)
@@ -80,6 +80,6 @@ export function mayPass(want: Want, reserved: ReservedRoom, facts: PassingFacts)
   // long.
   if (!reserver.isLasting || !awaitsOlderJob) return false
   if (waiter.role !== reserver.role)
-    return !isGuaranteed && !facts.hasLargerShare(waiter.role, reserver.role)
-  return passedMs === undefined || facts.monotonicMs - passedMs < PASSING_MS
+    return !isGuaranteed && facts.shares.compareShares(waiter.role, reserver.role) <= 0
+  return passedMs === undefined || facts.input.monotonicMs - passedMs < PASSING_MS
 }

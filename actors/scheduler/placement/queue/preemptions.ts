@@ -96,10 +96,10 @@ export class Preemptions {
    * @param blocked one want for each of its tasks without room, or one for its gang
    */
   review(waiter: Waiter, blocked: readonly Want[]): boolean {
-    const { input, monotonicMs } = this.#accounts
+    const { waiters, books, monotonicMs } = this.#accounts.input
     const victims = this.#victims
     const held = victims.holdsOf(waiter)
-    this.#preemptors ??= new Set(preemptorsAmong(input.waiters, input.books))
+    this.#preemptors ??= new Set(preemptorsAmong(waiters, books))
     if (held.length === 0 && !this.#preemptors.has(waiter)) {
       if (this.#all.has(waiter)) this.#update(waiter, { isPossible: false })
       return false
@@ -147,7 +147,9 @@ export class Preemptions {
       // Without kills, a waiter keeps no more room than it had.
       const all = [...(claimed.get(waiter) ?? []), ...victims.holdsOf(waiter)]
       const holds = all.slice(0, preemption.holds.length)
-      const reviewedMs = claimed.has(waiter) ? this.#accounts.monotonicMs : preemption.reviewedMs
+      const reviewedMs = claimed.has(waiter)
+        ? this.#accounts.input.monotonicMs
+        : preemption.reviewedMs
       preemptions.set(waiter.wait, { ...preemption, holds, reviewedMs })
     }
     const chosen = [...victims.chosen].flatMap(([{ workload, tasks }, preemptor]) =>
@@ -170,7 +172,8 @@ export class Preemptions {
   /** With many kinds of task and many agents, each answer is used for longer. */
   #noteProspect(want: Want, isPossible: boolean): boolean {
     const agents = this.#prospects.size * this.#accounts.hostsFor(want).length
-    const untilMs = this.#accounts.monotonicMs + SEARCH_MS * Math.max(1, agents / SEARCHED_MAX)
+    const untilMs =
+      this.#accounts.input.monotonicMs + SEARCH_MS * Math.max(1, agents / SEARCHED_MAX)
     this.#prospects.set(prospectOf(want), { isPossible, untilMs })
     return isPossible
   }

@@ -111,7 +111,7 @@ export class Reservations {
    * @param waiting number of the waiter's tasks that could reserve
    */
   reserve(want: Want, entry: QueueEntry, waiting: number): ReservingState | undefined {
-    const { monotonicMs, input } = this.#accounts
+    const { monotonicMs, last } = this.#accounts.input
     const before = entry.reserving
     const awaits = widest(before?.awaits, this.#mayAwait(want, entry))
     if (!want.waiter.isLasting) this.#blockedJobs.push(want)
@@ -124,7 +124,7 @@ export class Reservations {
       serial: entry.serial,
       inheritedMs: entry.inheritedMs,
       isBounded,
-      isReserving: reservationOf(input.last, want.waiter.wait) !== undefined,
+      isReserving: reservationOf(last, want.waiter.wait) !== undefined,
     })
     const places = this.#choose(want, forecaster, tasks, before?.places, stays && !isBounded)
     const reservation = places && this.#enter(want, entry, forecaster, places)
