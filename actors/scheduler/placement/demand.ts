@@ -67,7 +67,8 @@ const Priority = { PREFERRED_JOB: 1, SERVICE: 2 } as const
 /** Sends the demand to the master if the demand has changed. */
 export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): void {
   const { driver, offers } = state
-  const ofGang = needsOfClaimingGang(state)
+  const gang = state.decision.claims.find(({ want }) => want.waiter.group.together)
+  const ofGang = gang === undefined ? [] : needsOfClaimingGang(state, gang)
   const places =
     ofGang.length > 0
       ? []
@@ -83,7 +84,7 @@ export function stateDemand(state: PlacementState, waiters: readonly Waiter[]): 
     ofGang.length > 0 ? ofGang : roundRobin(state, [...places, ...others]).slice(0, NEEDS_MAX)
   // A whole offer may have been on its way when the gang first asked. So the demand changes once
   // more when the claim is overdue, and the gang returns its offers a second time.
-  const isRepeated = ofGang.length > 0 && isOverdue(state, gangClaimOf(state) as Claim)
+  const isRepeated = ofGang.length > 0 && isOverdue(state, gang as Claim)
   const demand = JSON.stringify([isExact, isRepeated, needs])
   if (demand === state.demand) return
   state.demand = demand
@@ -110,17 +111,14 @@ function delayOf({ cx, master }: PlacementState, { group, wait }: Waiter): numbe
 }
 
 /**
- * The needs for exactly the room that a gang has claimed. Empty if no gang claims, or if no quota
- * can cut the offers.
+ * The needs for exactly the room that a gang has claimed. Empty if no quota can cut the offers.
  *
  * A gang holds its offers until it has all of them, and held offers count in a quota. Example: a
  * role has a limit of 8 cpus, and its gang needs 2 cpus on each of 4 agents of 8. One whole offer
  * would use up the limit. Four offers of 2 cpus do not.
  */
-function needsOfClaimingGang(state: PlacementState): Need[] {
+function needsOfClaimingGang(state: PlacementState, { want, places }: Claim): Need[] {
   const { surveyor, master } = state
-  const { want, places } = gangClaimOf(state) ?? {}
-  if (want === undefined || places === undefined) return []
   const { group, role, workload } = want.waiter
   if (!surveyor.last || !isCutByQuotas(state, role)) return []
   // The class "spare" must never make the master preempt.
@@ -131,14 +129,10 @@ function needsOfClaimingGang(state: PlacementState): Need[] {
   }
   const agents = surveyor.last.agents.filter((agent) => places.has(idOf(agent)))
   const needs = [
-    ...agents.flatMap((agent) => needOfIdleStorage(agent, role) ?? []),
+    ...agents.flatMap((agent) => needsOfIdleStorage(agent, role)),
     ...[...places].map(([agentId, count]) => ({ ...need, agentId, count, roomSelfOrdered: true })),
   ]
   return needs.length > NEEDS_MAX ? [] : needs
-}
-
-function gangClaimOf({ decision }: PlacementState): Claim | undefined {
-  return decision.claims.find(({ want }) => want.waiter.group.together)
 }
 
 function isOverdue({ cx }: PlacementState, { sinceMs }: Claim): boolean {
@@ -162,7 +156,7 @@ function isCutByQuotas(state: PlacementState, role: string): boolean {
  * offer that cpu and only 1 more. With this further need, the master offers 3. The need is marked
  * revocable, so that the master neither keeps room nor preempts for it.
  */
-function needOfIdleStorage(agent: SurveyedAgent, role: string): Need | undefined {
+function needsOfIdleStorage(agent: SurveyedAgent, role: string): Need[] {
   const reserved = (all: readonly Resource[] = []) =>
     amountsIn(
       all.filter(
@@ -171,8 +165,8 @@ function needOfIdleStorage(agent: SurveyedAgent, role: string): Need | undefined
       ),
     )
   const idle = addAmounts(reserved(agent.total_resources), reserved(agent.allocated_resources), -1)
-  if (excessOf(idle, noAmounts()) === undefined) return undefined
-  return { ...atLeastNothing(idle), role, agentId: idOf(agent), count: 1, revocable: true }
+  if (excessOf(idle, noAmounts()) === undefined) return []
+  return [{ ...atLeastNothing(idle), role, agentId: idOf(agent), count: 1, revocable: true }]
 }
 
 /**
@@ -185,21 +179,15 @@ function overdueClaims(state: PlacementState): Need[] {
   return decision.claims.flatMap((claim) => {
     const { want, places } = claim
     const { waiter, role, request } = want
-    const { group, workload } = waiter
     // Exact needs replace the role's other needs, which would call off a preemption for the role's
     // guarantee. So with a master that preempts, only a role with a limit of its own asks.
     const isCut = state.master.isPreempting ? isLimited(state, role) : isCutByQuotas(state, role)
-    if (group.together || !isOverdue(state, claim) || !isCut) return []
+    if (waiter.group.together || !isOverdue(state, claim) || !isCut) return []
     const home = request.binding?.used ? request.binding : undefined
-    const need = {
-      ...needWithStorage(state, group, request.template, home),
-      on: {},
-      roomSelfOrdered: true,
-      ...(workload.rank === 0 && { revocable: true }),
-    }
+    const need = exactly(needWithStorage(state, waiter.group, request.template, home), waiter)
     const agents = surveyor.last?.agents.filter((agent) => places.has(idOf(agent))) ?? []
     return agents.flatMap((agent) => [
-      ...(home === undefined ? [needOfIdleStorage(agent, role) ?? []].flat() : []),
+      ...(home === undefined ? needsOfIdleStorage(agent, role) : []),
       { ...need, agentId: idOf(agent), count: 1 },
     ])
   })
@@ -212,22 +200,21 @@ function overdueClaims(state: PlacementState): Need[] {
 function awaitedPlaces({ cx, roles }: PlacementState, waiter: Waiter): Need[] {
   const spreading = spreadingOf(waiter, cx.monotonic())
   if (spreading === undefined || cx.monotonic() < spreading.asksMs) return []
-  const { group, workload } = waiter
+  const { group } = waiter
   const { role, version, places } = spreading
   if (!roles.has(role) || !group.pending.some((task) => task.version === version)) return []
   const template = group.template(version)
   const need = needOf(template, group.place, role)
-  const disk = (need.disk ?? 0) + newVolumesMb(template)
-  // The master preempts nothing for a revocable need, and the class "spare" must not cause a
-  // preemption.
-  const kind = {
-    ...need,
-    disk,
-    on: {},
-    roomSelfOrdered: true,
-    ...(workload.rank === 0 && { revocable: true }),
-  }
+  const kind = exactly({ ...need, disk: (need.disk ?? 0) + newVolumesMb(template) }, waiter)
   return [...places].slice(0, NEEDS_MAX).map(([agentId, count]) => ({ ...kind, agentId, count }))
+}
+
+/**
+ * The need for an agent that is already chosen. The master preempts nothing for a revocable need,
+ * and the class "spare" must not cause a preemption.
+ */
+function exactly(need: Need, { workload }: Waiter): Need {
+  return { ...need, on: {}, roomSelfOrdered: true, ...(workload.rank === 0 && { revocable: true }) }
 }
 
 /**

@@ -10,8 +10,6 @@
 
 import type { Need, Unsatisfiable } from '../../../src/framework/index.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
-import type { TaskGroup } from '../core/groups.ts'
-import { rolesOfName } from '../core/roles.ts'
 import { groupsOf } from '../core/state.ts'
 import { NEEDS_MAX, needOf } from './demand.ts'
 import type { PlacementState } from './state.ts'
@@ -42,7 +40,7 @@ export function checkFeasibility(
   if (!isNew && (feasibility.reasons.size === 0 || nowMs < feasibility.nextCheckMs)) return
   feasibility.nextCheckMs = nowMs + AGAIN_MS
   feasibility.reasons.clear()
-  const needs = waiters.flatMap(({ group }) => needsOf(state, group))
+  const needs = waiters.filter(({ role }) => state.roles.has(role)).flatMap(needsOf)
   for (let at = 0; at < needs.length; at += NEEDS_MAX) {
     driver.request(needs.slice(at, at + NEEDS_MAX), { dryRun: true })
   }
@@ -73,19 +71,16 @@ export function onUnsatisfiable(
  * One need for each version that the group wants to start. A gang asks for all its tasks at once.
  * Versions with storage are left out, because storage ties a task to one agent.
  */
-function needsOf({ roles, workloads }: PlacementState, group: TaskGroup): GroupNeed[] {
-  const role = rolesOfName(roles, group.name).main
-  if (!roles.has(role)) return []
+function needsOf({ group, role, workload }: Waiter): GroupNeed[] {
   const versions = [...new Set(group.pending.map(({ version }) => version))]
   return versions.flatMap((version) => {
     const template = group.template(version)
     if (usesStorage(template)) return []
-    const need: GroupNeed = {
+    return {
       group: group.name,
       ...needOf(template, group.place, role),
-      ...(workloads.get(group.record)?.rank === 0 && { revocable: true }),
+      ...(workload.rank === 0 && { revocable: true }),
       ...(group.together && { together: true, count: group.pending.length }),
     }
-    return [need]
   })
 }
