@@ -11,7 +11,6 @@
  * Example: at 12:00, an agent with maintenance at 12:45 is only in the pools of global services.
  */
 
-import type { Offer } from '../../../protocol/v1/index.ts'
 import { amountsIn } from '../../../src/workloads/fit/amounts.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import { usesStorage } from '../../../src/workloads/storage.ts'
@@ -25,12 +24,8 @@ import type { Waiter } from './waiter.ts'
 
 export class Pools {
   readonly #state: PlacementState
-  readonly #candidates: readonly RemainingOffer[]
-  /**
-   * The offers of agents whose maintenance begins within `VACATE_MS`. Only global services go
-   * there.
-   */
-  readonly #vacated: readonly RemainingOffer[]
+  readonly #offers: readonly RemainingOffer[]
+  readonly #nowMs: number
   /**
    * The pools so far. Waiters that may use the same offers share a pool, and so share its indexes.
    */
@@ -39,8 +34,8 @@ export class Pools {
 
   constructor(state: PlacementState, offers: readonly RemainingOffer[], nowMs: number) {
     this.#state = state
-    this.#candidates = offers.filter(({ offer }) => maintenanceMs(offer) - nowMs > VACATE_MS)
-    this.#vacated = offers.filter(({ offer }) => maintenanceMs(offer) - nowMs <= VACATE_MS)
+    this.#offers = offers
+    this.#nowMs = nowMs
   }
 
   usableFor(waiter: Waiter, pendingTask = waiter.group.pending[0]): OfferPool {
@@ -48,9 +43,10 @@ export class Pools {
     const isGlobal = pendingTask?.agentId !== undefined
     const key = [isGlobal, waiter.isLasting, ...roles].join(' ')
     return this.#pools.getOrInsertComputed(key, () => {
-      const vacated = isGlobal ? this.#vacated : []
-      const offers = waiter.isLasting ? [...this.#candidates, ...vacated] : this.#fullestFirst()
-      return new OfferPool(offers, ({ offer }) => roles.includes(this.#roleOf(offer)))
+      const admits = ({ offer }: RemainingOffer) =>
+        roles.includes(offer.allocation_info?.role ?? this.#state.roles.main) &&
+        (isGlobal || maintenanceMs(offer) - this.#nowMs > VACATE_MS)
+      return new OfferPool(waiter.isLasting ? this.#offers : this.#fullestFirst(), admits)
     })
   }
 
@@ -64,15 +60,11 @@ export class Pools {
    * task of 1 takes the offer of 2, which leaves the 8 for a large task.
    */
   #fullestFirst(): readonly RemainingOffer[] {
-    this.#byFreeCpus ??= this.#candidates
+    this.#byFreeCpus ??= this.#offers
       .map((candidate) => ({ candidate, cpus: amountsIn(candidate.offer.resources ?? []).cpus }))
       .sort((a, b) => a.cpus - b.cpus)
       .map(({ candidate }) => candidate)
     return this.#byFreeCpus
-  }
-
-  #roleOf({ allocation_info }: Offer): string {
-    return allocation_info?.role ?? this.#state.roles.main
   }
 
   /**
