@@ -40,7 +40,7 @@ test('a plan names what no agent has, even if it were idle', async () => {
     )
   assert.is(await lack({ cpus: 4, ports: { http: 31_005 }, place: { on: { rack: 'r1' } } }), '')
   assert.is(await lack({ cpus: 500 }), 'wants 500 cpus, and no agent has more than 4')
-  assert.is(await lack({ place: { on: { rack: 'r7' } } }), 'no agent has the rack r7')
+  assert.is(await lack({ place: { on: { rack: 'r7' } } }), 'no active agent has the rack r7')
   assert.match(await lack({ ports: { http: 80 } }), /^wants port 80, which no agent offers/)
   assert.match(await lack({ net: 'none' }), /^a1: does not support separate networks: \w/)
   assert.is(
@@ -294,7 +294,7 @@ test('work that wants an absent rack is told so', async () => {
   await w.apply({ service: { web: { ...idle, place: { on: { rack: 'r7' } } } } })
   await w.world.advance(2000)
   assert.equal((await w.service('web')).reasons, [
-    { code: 'FITS_NOWHERE', message: 'fits nowhere: no agent has the rack r7' },
+    { code: 'FITS_NOWHERE', message: 'fits nowhere: no active agent has the rack r7' },
   ])
   await w.stop()
 })

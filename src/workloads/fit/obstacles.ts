@@ -218,7 +218,7 @@ function summarize(metric: Metric): string {
     first.kind === 'attribute' &&
     all.every((each) => each.kind === 'attribute' && each.name === first.name)
   )
-    return `no agent has the ${first.name} ${first.wanted}`
+    return `no active agent has the ${first.name} ${first.wanted}`
   if (
     first.kind === 'port' &&
     all.every((each) => each.kind === 'port' && each.port === first.port)
