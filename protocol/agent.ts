@@ -125,6 +125,8 @@ export const ReregisterAgent = message(
     reconcile: Type.Array(TaskReference),
     /** Operations that the master sent, but the agent did not list. Absent: none. */
     reconcile_operations: Type.Optional(Type.Array(OperationReference)),
+    /** The master had no tasks of the agent in its books, and now has only those of this request. */
+    is_added: Type.Optional(Type.Boolean()),
   }),
 )
 

@@ -158,6 +158,10 @@ export interface AgentState extends AgentArgs {
   readonly removing: Set<string>
   /** A leader with which it may register again without a random wait. */
   waitedFor?: string | undefined
+  /** Counts the launches that it has taken from a master. */
+  launchCount: number
+  /** The leader does not know all of those, and may give their room to other tasks. */
+  hasUnreportedLaunches: boolean
   /** Set while the agent drains, with its start on both clocks. */
   drain:
     | { readonly config: DrainConfig; readonly startMs: number; readonly monotonicMs: number }
@@ -202,6 +206,8 @@ export function newAgentState(args: AgentArgs, startedMs: number): AgentState {
     ...args,
     formerAddresses: [],
     hasPolicy: false,
+    launchCount: 0,
+    hasUnreportedLaunches: false,
     reviewSessions: () => undefined,
     startedMs,
     phase: 'RECOVERING',

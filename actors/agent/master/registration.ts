@@ -93,6 +93,10 @@ export function admits(
     cx.log('warn', 'dropped tasks: the agent has no rules yet', { from: cx.from })
     return false
   }
+  if (name === RunTasks.name && state.hasUnreportedLaunches) {
+    cx.log('warn', 'dropped tasks: the master does not know all others yet', { from: cx.from })
+    return false
+  }
   // Even a master that has refused the agent's registration can tell it to leave.
   if (state.info.id !== undefined || name === ShutdownAgent.name) return true
   cx.log('warn', 'dropped a command: the agent has no id yet', { from: cx.from })
@@ -199,7 +203,7 @@ function startRegistration(state: AgentState, cx: Context): void {
 }
 
 function register(state: AgentState, leader: Leader, retryMs: number, cx: Context): void {
-  const { attempt } = state
+  const { attempt, launchCount } = state
   const pauseMs = Math.min(retryMs, retryMaxMs)
   // With a minimum pause, because a slow master must not be flooded with requests.
   cx.after('register', Math.max(100, cx.random.next() * pauseMs), () =>
@@ -210,6 +214,8 @@ function register(state: AgentState, leader: Leader, retryMs: number, cx: Contex
   const { version } = state.ledger
   const answered = (outcome: Outcome<Admission>) => {
     if (outcome.ok) learnPolicy(state, outcome.value, cx)
+    const isOutdated = state.launchCount !== launchCount && state.leader?.epoch === leader.epoch
+    if (outcome.ok && outcome.value.is_added && isOutdated) return reportLaunches(state, cx)
     if (state.attempt !== attempt || state.leader !== leader) return
     if (!outcome.ok) return refused(state, outcome.error, cx)
     state.ledger.reportedVersion = version
@@ -218,6 +224,17 @@ function register(state: AgentState, leader: Leader, retryMs: number, cx: Contex
   if (state.info.id === undefined)
     cx.ask(master, RegisterAgent, firstRegistration(state), options, answered)
   else cx.ask(master, ReregisterAgent, reregistration(state), options, answered)
+}
+
+/**
+ * The master has marked this agent as unreachable while launches were on their way, and has added it
+ * again from a report that lacks them. The next registration tells it of those, and of the launches
+ * that the agent drops until then.
+ */
+function reportLaunches(state: AgentState, cx: Context): void {
+  state.hasUnreportedLaunches = true
+  if (state.phase === 'RUNNING') cx.raise({ type: 'DISCONNECT' })
+  else if (state.phase === 'DISCONNECTED') startRegistration(state, cx)
 }
 
 /** Also from the answer to an earlier attempt, because that master's commands may follow it. */
@@ -245,6 +262,7 @@ function registered(state: AgentState, admission: Admission, cx: Context): void 
   cx.cancel('register')
   const { attempt } = state
   state.pingTimeoutMs = total_ping_timeout_ms
+  state.hasUnreportedLaunches = false
   const known = state.info.id
   if (known !== undefined && known.value !== agent_id.value) {
     throw new Error(`the master calls this agent ${agent_id.value}, it is ${known.value}`)

@@ -39,6 +39,7 @@ import { teamSettingsOf } from './teams.ts'
 
 export const launching: AgentHandlers = {
   RUN_TASKS(state, order, cx) {
+    state.launchCount++
     const launch = seal(order)
     const id = launch.framework_info.id?.value ?? ''
     const run = () => runTasks(state, launch, cx)

@@ -123,7 +123,7 @@ function admit(
   cx: Context,
 ): void {
   const id = back.agent_info.id!.value
-  cx.answer(held, { ...registered(state, id), reconcile: [] })
+  cx.answer(held, { ...registered(state, id), reconcile: [], is_added: true })
   learnFrameworks(state, back, cx)
   const tasks = back.tasks.filter((task) => isUnreported(state, task, id))
   // After a failover, the agents' unacknowledged updates report the states of their tasks.
