@@ -113,7 +113,8 @@ function debtorPlan(): OffersPlan {
   const [flood, keeper] = plan.frameworks
   // The less it thinks, the sooner O1 expects its task.
   const frameworks = [flood!, { ...keeper!, thinkMs: 600 }]
-  return { ...plan, frameworks, cluster: { ...plan.cluster, faults } }
+  // Few timings show its planted bug.
+  return { ...plan, frameworks, cluster: { ...plan.cluster, faults, seed: 'offers:53:9' } }
 }
 
 export function drawOffersPlan(seed: string): OffersPlan {
