@@ -50,13 +50,21 @@ export class User {
   documentOf(name: ServiceName, quality: Quality): object {
     const { count, ...budget } = this.#plan.budgets[name]
     const needs = { store: undefined, api: 'store', web: 'api' }[name]
+    // Every version of the store can read the data of any other, so it need not pause for a person.
+    const onFailure = name === 'store' && { on_failure: 'always-revert' }
     return {
       command: 'serve',
       count,
       after: needs ?? [],
       env: { QUALITY: quality, BUILD: ++this.#ids, ...(needs && { NEEDS: needs }) },
       health: { command: name === 'store' ? 'is-complete' : 'is-up', interval: 2, failures: 0 },
-      update: { ...budget, healthy_after: healthyAfterMs / 1000, deadline: 60, failures: 2 },
+      update: {
+        ...budget,
+        ...onFailure,
+        healthy_after: healthyAfterMs / 1000,
+        deadline: 60,
+        failures: 2,
+      },
       ...(name === 'store' && { storage: 10 }),
       ...(name === 'api' && { place: { max_per: { host: 1 } } }),
     }
