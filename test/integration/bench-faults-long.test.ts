@@ -43,6 +43,9 @@ withPython('a framework in Python passes the checks that wait for no time-out', 
 })
 
 finds('failover', 'takes a new id', /with another id/, '2m')
+
+test.leaveRestToRelease()
+
 finds('broker-restart', 'subscribes only once', /did not subscribe again/)
 finds('lost-accept', 'names no tasks', /never asked about 3 tasks/)
 finds('lost-agent', 'never revives', /lost 3 tasks, and neither launched/)
@@ -55,8 +58,6 @@ finds(
   /launched 3 new tasks, and left 2 earlier ones/,
   '5s',
 )
-
-test.leaveRestToRelease()
 
 const examples = readdirSync('examples').filter((name) => /-framework\.\w+$/.test(name))
 /** The cluster of a check has no state. */

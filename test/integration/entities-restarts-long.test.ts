@@ -94,8 +94,6 @@ test.after(async () => {
 
 test('after 3 restarts, all mail has arrived once', slow, () => restartUnderLoad(3, 'few'))
 
-test.leaveRestToRelease()
-
 test('after 30 restarts, all mail has arrived once', slow, () => restartUnderLoad(30, 'many'))
 
 test.run()

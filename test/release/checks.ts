@@ -58,6 +58,7 @@ function simulation({ name, args, minutes, watches }: ReleaseRun): Check {
 const soakFiles = [
   'engines/image-year.test.ts',
   'engines/imports.test.ts',
+  'integration/advice-long.test.ts',
   'integration/bad-year-long.test.ts',
 ]
 const isForRelease = (file: string) => !soakFiles.includes(file)
