@@ -94,7 +94,7 @@ export function admits(
     return false
   }
   if (name === RunTasks.name && state.hasUnreportedLaunches) {
-    cx.log('warn', 'dropped tasks: the master does not know all others yet', { from: cx.from })
+    cx.log('warn', 'dropped tasks: the agent must report earlier launches first', { from: cx.from })
     return false
   }
   // Even a master that has refused the agent's registration can tell it to leave.
