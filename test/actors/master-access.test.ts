@@ -273,6 +273,8 @@ test('a login that may end its own frameworks may kill their tasks and rescind t
     assert.is(await code('KILL_TASK', { task_id: { value: `of-${login}` } }), denied)
     assert.is(await code('RESCIND_OFFERS', { framework_id }), denied)
     await framework.call('SUPPRESS')
+    // The second call finds no offers.
+    for (const _ of [1, 2]) assert.is(await code('RESCIND_OFFERS', { framework_id }), denied)
   }
   assert.is(await code('RESCIND_OFFERS', { all: true }), 'DENIED')
   const kill_task = { task_id: { value: 'unknown' } }

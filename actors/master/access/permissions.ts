@@ -183,12 +183,8 @@ export function requiredPermissions(
     }
     case 'EXPLAIN_OFFERS':
       return permissionsForExplanation(state, call.explain_offers)
-    case 'RESCIND_OFFERS': {
-      const offers = selectOffers(state, call.rescind_offers)
-      return permissionsForFrameworks(
-        offers.ok ? offers.value.map(({ framework }) => framework) : [],
-      )
-    }
+    case 'RESCIND_OFFERS':
+      return permissionsForRescinding(state, call.rescind_offers)
     case 'UPDATE_QUOTA':
       return call.update_quota.quota_configs.map(({ role }) => ['update_quotas', role])
     case 'UPDATE_WEIGHTS':
@@ -235,6 +231,7 @@ function inAllRoles(words: string, reason: string): Permission {
 }
 
 const frameworkWithoutPrincipal = 'the framework has no principal, or does not exist'
+const offerWithoutPrincipal = 'no such offer is held, or its framework has no principal'
 const taskWithoutPrincipal =
   'the task is unknown, or its framework has no principal, as with all services and jobs. To end tasks of your own, use "meseta service restart" or "meseta job stop"'
 
@@ -258,6 +255,19 @@ function permissionsForFrameworks(
     ),
     ...[...roles].map((role): Permission => ['use_role', role]),
   ]
+}
+
+/** A call that names a framework concerns that framework, even while it holds no offers. */
+function permissionsForRescinding(
+  state: MasterState,
+  selection: Body<'RESCIND_OFFERS'>,
+): Permission[] {
+  const { framework_id } = selection
+  if (framework_id !== undefined)
+    return permissionsForFrameworks([state.frameworks.get(framework_id.value)])
+  const offers = selectOffers(state, selection)
+  const holders = offers.ok ? offers.value.map(({ framework }) => framework) : []
+  return permissionsForFrameworks(holders, offerWithoutPrincipal)
 }
 
 function permissionsForExplanation(
