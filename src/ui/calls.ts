@@ -1,4 +1,5 @@
 /** Sends calls: the same as operators do, with the gateway's answer to a refusal. */
+import { inPageWords } from './denials.ts'
 import { fetchSignedIn } from './session.ts'
 
 export class Refused extends Error {
@@ -13,13 +14,17 @@ export class Refused extends Error {
   }
 }
 
+export async function refusalIn(response: Response): Promise<Refused> {
+  const [message = '', advice = ''] = (await response.text()).split('\n')
+  return new Refused(inPageWords(message), advice, response.headers.get('meseta-error') ?? '')
+}
+
 async function checked(path: string, init?: RequestInit): Promise<Response> {
   const response = await fetchSignedIn(path, init).catch(() => {
     throw new Refused('The gateway does not answer.', 'Try again when the page is live.', '')
   })
   if (response.ok) return response
-  const [message = '', advice = ''] = (await response.text()).split('\n')
-  throw new Refused(message, advice, response.headers.get('meseta-error') ?? '')
+  throw await refusalIn(response)
 }
 
 /** Sends a call of the operator API. Rejects with Refused. */

@@ -3,6 +3,7 @@
 import { useEffect, useState } from 'hono/jsx/dom'
 import type { JSX } from 'hono/jsx/dom/jsx-runtime'
 import type { PageProps } from '../components.tsx'
+import { inPageWords } from '../denials.ts'
 import type { View } from '../view-models/index.ts'
 import { ActorsPage } from './actors.tsx'
 import { AgentPage } from './agent.tsx'
@@ -61,7 +62,7 @@ const pages: { readonly [Shown in View as Shown['page']]: Draw<Shown> } = {
   missing: ({ view }) => (
     <div class="empty">
       <h1 tabIndex={-1}>{view.title}</h1>
-      <p class="muted">{view.text}</p>
+      <p class="muted">{inPageWords(view.text)}</p>
     </div>
   ),
 }

@@ -122,8 +122,8 @@ export function taskView({ path, query, contents }: Page): TaskView | MissingVie
   if (row === undefined) {
     return {
       page: 'missing',
-      title: 'This task is no longer available',
-      text: `The master keeps only the latest ended tasks. ${id} is not one of them.`,
+      title: 'This task is gone, or you may not see it',
+      text: `${id} was not found. The master keeps only the latest ended tasks, and a team sees only its own.`,
     }
   }
   const runs = ofFramework.filter(
