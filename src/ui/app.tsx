@@ -6,12 +6,30 @@ import { KeyHelp, useKeys } from './keys.tsx'
 import { useLive } from './live.ts'
 import { useLocation } from './location.ts'
 import { Page, Waiting } from './pages/index.tsx'
+import { signInAddress, useSession, watchSession } from './session.ts'
 import type { View } from './view-models/index.ts'
 import './style/index.css'
 import { applyTheme } from './theme.ts'
 import { showExactTime } from './times.tsx'
 
 function App() {
+  return useSession().isOver ? <SignedOut /> : <Cluster />
+}
+
+/** Stays on the screen only if the gateway does not serve the sign-in page. */
+function SignedOut() {
+  return (
+    <main class="signed-out">
+      <h1>You are not signed in</h1>
+      <p class="muted">This browser has no access to the cluster until you sign in.</p>
+      <a class="button" href={signInAddress()}>
+        Sign in
+      </a>
+    </main>
+  )
+}
+
+function Cluster() {
   const location = useLocation()
   const live = useLive(location.address)
   const [open, setOpen] = useState<'find' | 'keys'>()
@@ -69,5 +87,6 @@ function useTitle(page: string, view: View | undefined, cluster: string | undefi
 }
 
 applyTheme()
+watchSession()
 addEventListener('pointerover', showExactTime)
 addEventListener('DOMContentLoaded', () => render(<App />, document.body))

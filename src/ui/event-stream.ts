@@ -1,5 +1,12 @@
 /** Reads the gateway's server-sent events. `EventSource` cannot send the key of the session. */
+import { type Refused, refusalIn } from './calls.ts'
 import { fetchSignedIn } from './session.ts'
+import { sharedState } from './shared-state.ts'
+
+const refusal = sharedState<Refused | undefined>(undefined)
+
+/** Why the gateway has refused the latest stream; undefined if it has not, or does not answer. */
+export const useStreamRefusal = refusal.use
 
 /** Resolves when the stream ends, for whatever reason. Each event is one line of data. */
 export async function followEvents(
@@ -10,6 +17,11 @@ export async function followEvents(
   const headers = { accept: 'text/event-stream' }
   const init = { headers, signal, cache: 'no-store' } as const
   const response = await fetchSignedIn(address, init).catch(() => undefined)
+  // An error without a code comes from a proxy in front of the gateway.
+  const isRefused = response?.headers.has('meseta-error')
+  const refused = response && isRefused ? await refusalIn(response) : undefined
+  if (signal.aborted) return
+  refusal.set(refused)
   if (!response?.ok || response.body === null) return
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
   for (let rest = ''; ;) {

@@ -1,13 +1,15 @@
 /** The frame around every page: health of the cluster, navigation, and whether the page is live. */
 
 import type { Child } from 'hono/jsx'
-import { useEffect, useState } from 'hono/jsx/dom'
+import { useState } from 'hono/jsx/dom'
+import type { Refused } from './calls.ts'
+import { useStreamRefusal } from './event-stream.ts'
 import { clockTime, count, plural } from './format.ts'
 import type { Live } from './live.ts'
 import { href, type PageLocation } from './location.ts'
 import { Icon, MarkOf, ThemeIcon } from './marks.tsx'
 import { may } from './permissions.ts'
-import { type Session, session, signOut } from './session.ts'
+import { signOut, useSession } from './session.ts'
 import { changeTheme } from './theme.ts'
 import { Age } from './times.tsx'
 import type { Frame } from './view-models/index.ts'
@@ -66,6 +68,7 @@ interface PageFrameProps {
 export function PageFrame({ location, live, find, children }: PageFrameProps) {
   const [isOpen, setOpen] = useState(false)
   const { frame } = live
+  const refusal = useStreamRefusal()
   const [first = ''] = location.path
   const section = first === 'entities' && !isAllowed([first, '']) ? 'services' : first
   const isStale =
@@ -90,7 +93,12 @@ export function PageFrame({ location, live, find, children }: PageFrameProps) {
           <span>Find anything</span>
           <kbd>/</kbd>
         </button>
-        <Liveness live={live} />
+        {!may('change') && (
+          <span class="read-only" title="This login cannot change anything.">
+            read-only
+          </span>
+        )}
+        {refusal ? <span class="live gone">no data</span> : <Liveness live={live} />}
         <button type="button" class="icon-button" aria-label="Light or dark" onClick={changeTheme}>
           <ThemeIcon />
         </button>
@@ -139,7 +147,7 @@ export function PageFrame({ location, live, find, children }: PageFrameProps) {
           </ul>
         </nav>
         <main tabIndex={-1}>
-          <ConnectionProblem live={live} />
+          {refusal ? <StreamRefusal refusal={refusal} /> : <ConnectionProblem live={live} />}
           <div class={isStale ? 'stale' : ''}>{children}</div>
         </main>
       </div>
@@ -149,10 +157,7 @@ export function PageFrame({ location, live, find, children }: PageFrameProps) {
 
 /** The signed-in user, if a login is required. */
 function SignedIn() {
-  const [{ principal }, setSession] = useState<Session>({})
-  useEffect(() => {
-    session().then(setSession)
-  }, [])
+  const { principal } = useSession()
   if (principal === undefined) return null
   return (
     <li class="zone">
@@ -224,52 +229,72 @@ function Liveness({ live: { lostAt, frame } }: { live: Live }) {
   return <span class="live">{frame ? 'live' : 'connecting'}</span>
 }
 
+function Band({ action, children }: { action?: Child; children: Child }) {
+  return (
+    <div class="band" role="alert">
+      <MarkOf state="unreachable" />
+      <p>{children}</p>
+      {action}
+    </div>
+  )
+}
+
+/** A gateway serves no login until a master has told it the rules. */
+const codesWithoutLeader = ['NO_LEADER', 'NO_RESPONDERS', 'TIMEOUT']
+
+function StreamRefusal({ refusal: { code, message, advice } }: { refusal: Refused }) {
+  return codesWithoutLeader.includes(code) ? (
+    <Band>
+      <b>No leading master. Tasks keep running.</b> This page appears when a master leads.
+    </Band>
+  ) : (
+    <Band>
+      <b>{message}</b> {advice}
+    </Band>
+  )
+}
+
 function ConnectionProblem({ live: { lostAt, frame, again } }: { live: Live }) {
   if (lostAt !== undefined) {
+    const retry = (
+      <button type="button" class="button" onClick={again}>
+        Try now
+      </button>
+    )
     return (
-      <div class="band" role="alert">
-        <MarkOf state="unreachable" />
-        <p>
-          <b>Lost the connection to the gateway.</b> Trying again every few seconds. This page shows
-          the state at {clockTime(lostAt)}.
-        </p>
-        <button type="button" class="button" onClick={again}>
-          Try now
-        </button>
-      </div>
+      <Band action={retry}>
+        <b>Lost the connection to the gateway.</b> Trying again every few seconds.
+        {frame && ` This page shows the state at ${clockTime(lostAt)}.`}
+      </Band>
     )
   }
   if (frame?.leader !== undefined && frame.staleAt !== undefined) {
     return (
-      <div class="band" role="alert">
-        <MarkOf state="unreachable" />
-        <p>
-          <b>The cluster does not answer for this page.</b> It shows the state at{' '}
-          {clockTime(frame.staleAt)}.
-        </p>
-      </div>
+      <Band>
+        <b>The cluster does not answer for this page.</b> It shows the state at{' '}
+        {clockTime(frame.staleAt)}.
+      </Band>
     )
   }
   if (frame === undefined || frame.leader !== undefined) return null
+  const showLog = (
+    <a class="button" href="#/log">
+      Show the log
+    </a>
+  )
   return (
-    <div class="band" role="alert">
-      <MarkOf state="unreachable" />
-      <p>
-        <b>
-          {frame.lostAt === undefined ? (
-            'No leading master'
-          ) : (
-            <>
-              There has been no leading master for <Age since={frame.lostAt} />
-            </>
-          )}
-          . Tasks keep running.
-        </b>{' '}
-        Nothing new starts, and changes are refused, until a master leads.
-      </p>
-      <a class="button" href="#/log">
-        Show the log
-      </a>
-    </div>
+    <Band action={showLog}>
+      <b>
+        {frame.lostAt === undefined ? (
+          'No leading master'
+        ) : (
+          <>
+            There has been no leading master for <Age since={frame.lostAt} />
+          </>
+        )}
+        . Tasks keep running.
+      </b>{' '}
+      Nothing new starts, and changes are refused, until a master leads.
+    </Band>
   )
 }

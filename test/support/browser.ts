@@ -93,3 +93,9 @@ export function browserFor(
     return { page, faults }
   }
 }
+
+/** Goes to another page without a reload, as a link does, and waits for its content. */
+export async function moveTo(page: Page, address: string): Promise<void> {
+  await page.evaluate(`location.hash = ${JSON.stringify(address)}`)
+  await page.locator(`main [data-address=${JSON.stringify(address)}]`).waitFor()
+}

@@ -4,6 +4,7 @@
  */
 
 import type { GatewayContext } from '../../actors/gateway/context.ts'
+import type { Handler } from '../../actors/gateway/http/middleware.ts'
 import { Contents } from '../../actors/gateway/mirror/contents.ts'
 import { Mirror } from '../../actors/gateway/mirror/index.ts'
 import type { GatewayOptions } from '../../actors/gateway/options.ts'
@@ -31,6 +32,8 @@ export interface WorldOptions {
   readonly tasks: number
   /** Prefix for every name: text that must stay text. */
   readonly name?: string
+  /** Puts something in front of the pages, such as the sign-in. */
+  readonly around?: (answer: Handler, context: GatewayContext) => Handler
 }
 
 const frameworkNames = ['shop', 'search', 'ingest', 'batch', 'ci', 'train', 'cache']
@@ -76,7 +79,8 @@ function worldState({ agents, tasks, name = '' }: WorldOptions, nowMs: number): 
     ]
     if (state !== 'TASK_STAGING') {
       statuses.push(status(begunMs + 340, 'TASK_STARTING', { source: 'SOURCE_AGENT' }))
-      statuses.push(status(begunMs + 480, 'TASK_RUNNING'))
+      const container_status = { container_id: { value: `c-${index}` } }
+      statuses.push(status(begunMs + 480, 'TASK_RUNNING', { container_status }))
     }
     if (state !== 'TASK_STAGING' && state !== 'TASK_RUNNING') {
       const exit = { labels: [{ key: 'exit_status', value: state === 'TASK_FAILED' ? '3' : '0' }] }
@@ -203,6 +207,7 @@ export async function servePages(options: WorldOptions, port = 0): Promise<Pages
         masters: ['master-1', 'master-2', 'master-3'],
       },
     }),
+    GET_CONTAINERS: () => ({ get_containers: { containers: [] } }),
     GET_VERSION: () => ({ get_version: { version_info: { version: '0.2.0' } } }),
     GET_HEALTH_REPORTS: () => ({ get_health_reports: { reports: [node.report] } }),
     GET_AGENT_HEALTH: () => {
@@ -318,18 +323,16 @@ export async function servePages(options: WorldOptions, port = 0): Promise<Pages
     address: () => ({ hostname: 'localhost', ip: '127.0.0.1', port }),
     fault: (error: unknown) => process.stderr.write(`${String((error as Error).stack)}\n`),
   } as unknown as GatewayContext
-  const answer = webUi(context, history, ports)
+  const pages = webUi(context, history, ports)
+  const answer: Handler = async (request) => {
+    if (new URL(request.url).pathname !== '/api/v1') return pages(request)
+    calls.push((await request.json()) as Record<string, unknown>)
+    return new Response(null, { headers: { 'content-length': '0' } })
+  }
   const listener = await ports.http.listen(
     { host: '127.0.0.1', port },
     { headerBytesMax: 65_536, connectionsMax: 100 },
-    async (request) => {
-      const { pathname } = new URL(request.url)
-      if (pathname === '/api/v1') {
-        calls.push((await request.json()) as Record<string, unknown>)
-        return new Response(null, { headers: { 'content-length': '0' } })
-      }
-      return answer(request)
-    },
+    options.around?.(answer, context) ?? answer,
   )
   return {
     port: listener.port,

@@ -1,6 +1,8 @@
 /** The parts that all requests share: access checks, and how an answer is sent. */
 
 import type { HttpExchange } from '../../../src/runtime/ports.ts'
+import { loginOf } from '../../../src/security/http/index.ts'
+import { principalHeader } from '../../../src/security/http/session-key.ts'
 import { auditRefusal } from '../access/audit.ts'
 import { accessLevelAt } from '../access/index.ts'
 import type { GatewayContext } from '../context.ts'
@@ -45,6 +47,7 @@ export function withMiddleware(answer: Endpoint, name: string, context: GatewayC
     }
     if (isCompressible(response, request.headers)) response = await compressed(response)
     addBrowserHeaders(request.headers, response.headers, allowed)
+    addPrincipal(request, response.headers)
     if (response.status === 403) auditRefusal(request, context)
     return response
   }
@@ -70,6 +73,13 @@ function answerToError(error: unknown, request: Request, context: GatewayContext
   // Nobody is left to read an answer.
   if (!request.signal.aborted) context.fault(error)
   return text(500, 'Internal error; see the log of the gateway.')
+}
+
+/** A page learns its user from every answer, so it cannot show one name with another's rights. */
+function addPrincipal(request: Request, headers: Headers): void {
+  const principal = request.url.includes('/ui/') ? loginOf(request)?.principal : undefined
+  if (principal !== undefined)
+    headers.set(principalHeader, encodeURIComponent(principal.toWellFormed()))
 }
 
 function addBrowserHeaders(

@@ -120,24 +120,23 @@ export class HttpAccess {
 
   async #signIn(request: Request, client: string): Promise<Response> {
     if (request.method !== 'POST')
-      return signInPage(200, undefined, request.headers.get('sec-fetch-site') === 'none')
+      return signInPage(request.headers.get('sec-fetch-site') === 'none')
     if (!(Number(request.headers.get('content-length') ?? Number.NaN) <= formBytesMax))
-      return signInPage(413, 'The form is too long.')
+      return plain(413, 'The form is too long.')
     const form = new URLSearchParams(await request.text())
-    const [principal, secret] = [form.get('principal') ?? '', form.get('secret') ?? '']
     const present = await this.#logins.read()
-    if (present === undefined) return signInPage(503, unreadable)
+    if (present === undefined) return plain(503, unreadable)
+    const principal = form.get('principal') ?? ''
+    const typed = form.get('secret') ?? ''
+    // A pasted token often has a space at its end, but a password may have one on purpose.
+    const secret = present.find(principal, typed, this.#deps.clock.now()) ? typed : typed.trim()
     const login = this.#check(present, principal, secret, client)
-    if (login === 'wait') return signInPage(429, 'Too many attempts. Try again in a few seconds.')
-    if (login === undefined) return signInPage(403, 'The name or the secret is wrong.')
+    if (login === 'wait') return plain(429, 'Too many attempts. Try again in a few seconds.')
+    if (login === undefined) return plain(403, wrongLogin(principal))
     const limit = beyondScope(login, 'sign-in')
-    if (limit !== undefined) return signInPage(403, limit)
+    if (limit !== undefined) return plain(403, limit)
     this.#deps.onSignIn?.({ call: 'SIGN_IN', by: login.principal, client })
-    // Preserves the part of the original address after `#`.
-    const at = new URL(request.url).searchParams.get('at') ?? '/'
-    const cookie = this.#sessions.begin(login, form.get('key') ?? '', request.headers)
-    // Its escapes must stay as they are, such as the %2F in the name of a team's job.
-    return seeOther(`../#${encodeURI(at).replaceAll('%25', '%')}`, cookie)
+    return seeOther('../', this.#sessions.begin(login, form.get('key') ?? '', request.headers))
   }
 
   #signOut(request: Request, client: string): Response {
@@ -174,6 +173,12 @@ function credentialsIn(authorization: string): [principal: string, secret: strin
   const [, principal = '', secret = ''] =
     /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? []
   return [principal, secret]
+}
+
+function wrongLogin(principal: string): string {
+  return principal === ''
+    ? 'The token is wrong, or no longer valid.'
+    : 'The name or the secret is wrong.'
 }
 
 function unknown({ url, headers }: Request): Response {

@@ -11,23 +11,51 @@ label { display: grid; gap: .25rem }
 input, button { font: inherit; padding: .5rem; border-radius: .25rem; border: 1px solid GrayText }
 button { background: #2f66dd; color: #fff; border-color: #2f66dd; cursor: pointer }
 p { margin: 0 }
+p:empty { position: absolute }
 `
 
 /**
  * Makes the key of the session. It never arrives in an address, where another page could choose it.
- * The address that `meseta up` prints has a token after its `#`.
+ * It is stored only after the gateway has accepted the login, because other tabs may still use the
+ * previous key. The address that `meseta up` prints has a token after its `#`.
  */
 const script = `
-document.forms[0].addEventListener('submit', ({ target }) => {
-  const bytes = crypto.getRandomValues(new Uint8Array(32))
-  target.elements.key.value = btoa(String.fromCharCode(...bytes))
-  localStorage.setItem('${sessionKeyItem}', target.elements.key.value)
+const form = document.forms[0]
+const query = new URLSearchParams(location.search)
+const say = (text) => {
+  form.querySelector('[role=alert]').textContent = text
+}
+const enter = () => location.replace('../#' + (query.get('at') ?? '/'))
+const enterIfSignedIn = () => localStorage.getItem('${sessionKeyItem}') !== null && enter()
+
+async function signIn() {
+  const key = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32))))
+  const body = new URLSearchParams([...new FormData(form), ['key', key]])
+  const answer = await fetch('', { method: 'POST', body, redirect: 'manual' }).catch(() => {})
+  if (answer === undefined) return say('The gateway does not answer.')
+  if (answer.type !== 'opaqueredirect') return say(await answer.text())
+  localStorage.setItem('${sessionKeyItem}', key)
+  enter()
+}
+
+form.addEventListener('submit', async (event) => {
+  event.preventDefault()
+  const button = form.querySelector('button')
+  button.disabled = true
+  say('')
+  await signIn().catch(() => say('Allow this site to store data, and try again.'))
+  button.disabled = false
 })
+addEventListener('storage', ({ key }) => key === '${sessionKeyItem}' && enterIfSignedIn())
+if (query.has('ended')) {
+  say('Your session has ended. Sign in again.')
+  enterIfSignedIn()
+}
 const token = new URLSearchParams(location.hash.slice(1)).get('token')
 if (token !== null) {
   history.replaceState(null, '', location.pathname + location.search)
-  document.forms[0].elements.secret.value = token
-  if ('opened' in document.forms[0].dataset) document.forms[0].requestSubmit()
+  form.elements.secret.value = token
+  if ('opened' in form.dataset) form.requestSubmit()
 }
 `
 
@@ -38,17 +66,14 @@ const policy = [
   "default-src 'none'",
   `style-src ${sourceOf(style)}`,
   `script-src ${sourceOf(script)}`,
-  "form-action 'self'",
+  "connect-src 'self'",
+  "form-action 'none'",
   "frame-ancestors 'none'",
   "base-uri 'none'",
 ].join('; ')
 
-/**
- * @param problem why the last attempt failed
- * @param isOpenedByUser a link on another site must not sign her in with that site's token
- */
-export function signInPage(status: number, problem?: string, isOpenedByUser = false): Response {
-  const alert = problem === undefined ? '' : `<p role="alert">${problem}</p>\n`
+/** @param isOpenedByUser a link on another site must not sign her in with that site's token */
+export function signInPage(isOpenedByUser: boolean): Response {
   const html = `<!doctype html>
 <html lang="en">
 <head>
@@ -60,11 +85,11 @@ export function signInPage(status: number, problem?: string, isOpenedByUser = fa
 <body>
 <form method="post"${isOpenedByUser ? ' data-opened' : ''}>
 <h1>Sign in to meseta</h1>
-${alert}<label>Name, if you have no token
+<p role="alert"></p>
+<label>Name, if you have no token
 <input name="principal" autocomplete="username" autocapitalize="none"></label>
 <label>Token or password
 <input name="secret" type="password" autocomplete="current-password" required autofocus></label>
-<input name="key" type="hidden">
 <button>Sign in</button>
 <noscript>These pages need JavaScript.</noscript>
 </form>
@@ -74,7 +99,6 @@ ${alert}<label>Name, if you have no token
 `
   const body = new TextEncoder().encode(html)
   return new Response(body, {
-    status,
     headers: {
       'content-type': 'text/html; charset=utf-8',
       'content-length': String(body.length),

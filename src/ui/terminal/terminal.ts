@@ -2,6 +2,7 @@
 
 import { Refused } from '../calls.ts'
 import { copyText } from '../clipboard.ts'
+import { warnBeforeLeaving } from '../session.ts'
 import type { Container } from '../view-models/index.ts'
 import { type Emulator, emulatorIn } from './emulator.ts'
 import { bytesOf, openShell, type Shell } from './shell.ts'
@@ -24,7 +25,7 @@ export class Terminal {
     this.element.className = 'shell'
     addEventListener('pagehide', () => this.#shell?.end())
     // Ctrl+W deletes a word in a shell, but closes the browser's window.
-    addEventListener('beforeunload', (event) => this.#shell && event.preventDefault())
+    warnBeforeLeaving(() => this.#shell !== undefined)
   }
 
   /** No command has run in it yet. */

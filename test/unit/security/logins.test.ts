@@ -126,15 +126,24 @@ test('a read-only login is refused everything else with the reason', async () =>
 test('signing in gives a cookie that scripts and other sites cannot use; signing out ends it', async () => {
   const w = world()
   assert.is((await w.signIn({ principal: 'ops', secret: 'wrong' })).status, 403)
-  const at = `/ui/sign-in?at=${encodeURIComponent('/jobs/lab%2Ffit\n')}`
-  const answer = await w.signIn({ principal: 'ops', secret: 'right' }, at)
-  assert.equal([answer.status, answer.headers.get('location')], [303, '../#/jobs/lab%2Ffit%0A'])
+  const answer = await w.signIn({ principal: 'ops', secret: 'right' })
+  assert.equal([answer.status, answer.headers.get('location')], [303, '../'])
   const [cookie = '', ...marks] = (answer.headers.get('set-cookie') ?? '').split('; ')
   assert.equal(marks, ['Path=/', 'Max-Age=43200', 'HttpOnly', 'SameSite=Strict'])
   const session = sessionOf(answer)
   assert.is((await w.ask({ ...session, cookie: `x=1; ${cookie}` })).login?.principal, 'ops')
   assert.is((await w.post('/ui/sign-out', session, 'sign-out'))?.status, 303)
   assert.is((await w.ask(session)).status, 401)
+})
+
+test('spaces around a pasted secret are ignored, unless they belong to it', async () => {
+  const w = world([...credentials, { principal: 'spaced', secret: 'right ' }])
+  for (const [secret, principal] of [
+    [' token\n', 'screen'],
+    ['right ', 'spaced'],
+  ] as const) {
+    assert.is((await w.ask(sessionOf(await w.signIn({ secret })))).login?.principal, principal)
+  }
 })
 
 test('neither half of a session is a login, nor are the halves of two', async () => {

@@ -2,8 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import type { Page } from 'playwright-core'
-import { browserFor, browserMissing, findChromium } from '../../support/browser.ts'
+import { browserFor, browserMissing, findChromium, moveTo } from '../../support/browser.ts'
 import { type PagesWorld, servePages } from '../../support/pages-world.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -36,16 +35,6 @@ if (chromium === undefined) {
   const open = browserFor(test, chromium)
   let world: PagesWorld
   const at = (address: string) => `http://127.0.0.1:${world.port}/#${address}`
-  const go = async (page: Page, address: string) => {
-    await page.evaluate((hash) => {
-      location.hash = hash
-    }, address)
-    await page.waitForFunction(
-      (hash) =>
-        document.querySelector('main [data-address]')?.getAttribute('data-address') === hash,
-      address,
-    )
-  }
 
   test.before(async () => {
     world = await servePages({ agents: 300, tasks: 3000, name: hostile })
@@ -60,7 +49,7 @@ if (chromium === undefined) {
       const task = await page.locator('tbody a').first().getAttribute('href')
       const ofTask = ['', '/output', '/files'].map((tab) => `${task?.slice(1)}${tab}`)
       for (const address of [...addresses, ...ofTask]) {
-        await go(page, address)
+        await moveTo(page, address)
         // Files and output come after the page.
         if (!nameless.has(address))
           await page
@@ -71,7 +60,7 @@ if (chromium === undefined) {
         const text = (await page.locator('main').textContent()) ?? ''
         assert.ok(!text.includes('\u0007') && !text.includes('\u202e'), `${address}: ${text}`)
       }
-      await go(page, '/frameworks')
+      await moveTo(page, '/frameworks')
       // The override and the bell are seen, not obeyed.
       await page.getByText('<img src=x onerror=alert(1)>"\'&lt;\\u202e␇ shop').first().waitFor()
       assert.equal(faults, [])
@@ -88,7 +77,7 @@ if (chromium === undefined) {
           viewport: { width: 390, height: 844 },
         })
         for (const address of addresses) {
-          await go(page, address)
+          await moveTo(page, address)
           const wide = await page.evaluate(() =>
             document.documentElement.scrollWidth <= innerWidth
               ? []
@@ -120,7 +109,7 @@ if (chromium === undefined) {
   test('taken offers lead to their holder, their taker and their agent', slow, async () => {
     const { page } = await open(at('/'))
     for (const address of ['/offers', '/frameworks/f-1']) {
-      await go(page, address)
+      await moveTo(page, address)
       const newest = page.getByRole('table', { name: 'Offers taken' }).locator('tbody tr').first()
       const links = await newest.getByRole('link').all()
       const targets = await Promise.all(links.map((link) => link.getAttribute('href')))
@@ -137,7 +126,7 @@ if (chromium === undefined) {
   test('the tasks of an agent or framework stay clear of the side column', slow, async () => {
     const { page } = await open(at('/'))
     for (const address of ['/agents/a-1', '/frameworks/f-1']) {
-      await go(page, address)
+      await moveTo(page, address)
       for (const width of [1010, 1200, 1440]) {
         await page.setViewportSize({ width, height: 800 })
         const table = await page.getByRole('table', { name: 'Tasks' }).boundingBox()
@@ -277,7 +266,7 @@ if (chromium === undefined) {
     await page.getByRole('button', { name: 'Scale' }).click()
     await page.getByRole('button', { name: 'Yes, run 5 instances' }).click({ delay: 600 })
     await page.getByRole('button', { name: 'Done' }).waitFor()
-    await go(page, '/jobs/backup')
+    await moveTo(page, '/jobs/backup')
     await page.getByRole('button', { name: 'Start' }).click()
     await page.getByRole('button', { name: 'Yes, run it now' }).click({ delay: 600 })
     await page.getByRole('button', { name: 'Done' }).waitFor()
