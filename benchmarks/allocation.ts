@@ -15,7 +15,7 @@
  */
 import { execFileSync } from 'node:child_process'
 import Table from 'cli-table3'
-import { ActivateAgent, ReviveOffers, type Share } from '../protocol/allocator.ts'
+import { ActivateAgent, ReviveOffers, type Share } from '../protocol/allocator/index.ts'
 import { cases, type Setting } from './support/allocation-cases.ts'
 import {
   type AllocatorWorld,

@@ -11,7 +11,7 @@
  */
 import { execFileSync } from 'node:child_process'
 import Table from 'cli-table3'
-import { Allocation, ReviveOffers, type Share } from '../protocol/allocator.ts'
+import { Allocation, ReviveOffers, type Share } from '../protocol/allocator/index.ts'
 import type { Resource } from '../protocol/v1/resources.ts'
 import { pid } from '../src/runtime/index.ts'
 import {

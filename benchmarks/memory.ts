@@ -12,7 +12,7 @@
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { encode } from '../protocol/codec.ts'
+import { encode } from '../protocol/encoding/codec.ts'
 import { lightScheduler } from '../src/bench/light-scheduler.ts'
 import { TaskStream } from '../src/bench/task-stream.ts'
 import {

@@ -13,9 +13,13 @@ import { join } from 'node:path'
 import Table from 'cli-table3'
 import { log } from '../actors/log/index.ts'
 import { registrar } from '../actors/registrar/index.ts'
-import { Elect } from '../protocol/log.ts'
-import type { Message, Payload, Reply } from '../protocol/message.ts'
-import { ApplyRegistry, RecoverRegistry, type RegistryOperation } from '../protocol/registrar.ts'
+import { Elect } from '../protocol/log/index.ts'
+import {
+  ApplyRegistry,
+  RecoverRegistry,
+  type RegistryOperation,
+} from '../protocol/master/registrar.ts'
+import type { Message, Payload, Reply } from '../protocol/schemas/message.ts'
 import type { AgentInfo } from '../protocol/v1/agent.ts'
 import { stream, systemClock, systemPorts } from '../src/adapters/index.ts'
 import { memoryBroker } from '../src/adapters/memory/memory-broker.ts'

@@ -7,7 +7,7 @@ export {
   type Payload,
   type Received,
   type Reply,
-} from './message.ts'
+} from './schemas/message.ts'
 export {
   CommitVariables,
   ExpungeVariable,
@@ -17,7 +17,7 @@ export {
   SnapshotVariables,
   StoreVariable,
   type Variable,
-} from './state.ts'
+} from './state/index.ts'
 export type {
   Address,
   AgentCapability,

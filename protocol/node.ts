@@ -3,8 +3,8 @@
  * shows it) with one endpoint that lists its actors.
  */
 import Type, { type Static } from 'typebox'
-import { message } from './message.ts'
-import { mapOf, named } from './schema.ts'
+import { message } from './schemas/message.ts'
+import { mapOf, named } from './schemas/schema.ts'
 
 /** Name of the micro service of every node. */
 export const nodeServiceName = 'meseta'

@@ -1,8 +1,8 @@
 /** The documents about tasks for masters and operators. */
 
-import type { RegisterAgent, ReregisterAgent } from '../../protocol/agent.ts'
-import type { Payload } from '../../protocol/message.ts'
+import type { RegisterAgent, ReregisterAgent } from '../../protocol/agent/index.ts'
 import type { AgentTasks } from '../../protocol/operator/index.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { abridged, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
 import type { AgentCapabilityType } from '../../protocol/v1/agent.ts'
 import type { Operation } from '../../protocol/v1/offer.ts'

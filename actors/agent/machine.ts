@@ -1,9 +1,9 @@
 /** The life cycle of an agent. */
 import { createMachine } from 'xstate'
-import { masterToAgent } from '../../protocol/agent.ts'
-import { executorToAgent } from '../../protocol/container.ts'
-import { detectorToOwner } from '../../protocol/detector.ts'
-import { updatesToAgent } from '../../protocol/updates.ts'
+import { executorToAgent } from '../../protocol/agent/container.ts'
+import { masterToAgent } from '../../protocol/agent/index.ts'
+import { updatesToAgent } from '../../protocol/agent/updates.ts'
+import { detectorToOwner } from '../../protocol/master/detector.ts'
 import type { Context, Handlers } from '../../src/runtime/index.ts'
 import type { AgentArgs } from './start/args.ts'
 import { type AgentPhase, type AgentState, newAgentState } from './state.ts'

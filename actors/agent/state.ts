@@ -3,9 +3,9 @@
  * after a crash. Only `books.ts` changes frameworks, executors and tasks.
  */
 
-import type { ExitedExecutor } from '../../protocol/agent.ts'
-import type { Leader } from '../../protocol/leader.ts'
-import type { Payload } from '../../protocol/message.ts'
+import type { ExitedExecutor } from '../../protocol/agent/index.ts'
+import type { Leader } from '../../protocol/master/leader.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import type { AgentInfo, DrainConfig } from '../../protocol/v1/agent.ts'
 import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'

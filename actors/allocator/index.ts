@@ -1,6 +1,6 @@
 /**
  * The allocator decides which framework is offered which resources. Its messages are in
- * protocol/allocator.ts, and README.md has its vocabulary. This file is all that other components
+ * protocol/allocator/index.ts, and README.md has its vocabulary. This file is all that other components
  * may import: the child spec, and the times that the master needs to lend offers.
  */
 import type { ChildSpec, Pid } from '../../src/runtime/index.ts'

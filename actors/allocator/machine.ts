@@ -5,7 +5,7 @@
  * uses (recovery.ts). The allocator applies the master's changes in both states.
  */
 import { assertEvent, setup } from 'xstate'
-import { masterToAllocator } from '../../protocol/allocator.ts'
+import { masterToAllocator } from '../../protocol/allocator/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { pause, resume } from './recovery.ts'
 import { awaitInterval, RunAllocation } from './runs/triggers.ts'

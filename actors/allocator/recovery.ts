@@ -5,8 +5,8 @@
  * default 80 % of those in the registry. Without quotas there is no pause. machine.ts has the two
  * states and the time-out.
  */
-import type { Recover } from '../../protocol/allocator.ts'
-import type { Payload } from '../../protocol/message.ts'
+import type { Recover } from '../../protocol/allocator/index.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { setQuotas } from './quotas/charges.ts'
 import { trigger } from './runs/triggers.ts'

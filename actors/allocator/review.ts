@@ -22,8 +22,8 @@ import {
   type ListedOccupant,
   type ListedUnit,
   ListOccupants,
-} from '../../protocol/allocator-listing.ts'
-import type { Payload } from '../../protocol/message.ts'
+} from '../../protocol/allocator/listing.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { type Context, inSlices, type Pid } from '../../src/runtime/index.ts'
 import type { Cluster } from './cluster.ts'
 import type { Agent } from './model.ts'

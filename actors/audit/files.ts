@@ -3,7 +3,7 @@
  * own files, so the largest one can lose its oldest records alone.
  */
 import { join } from 'node:path'
-import type { AuditQuery, AuditRecord } from '../../protocol/audit.ts'
+import type { AuditQuery, AuditRecord } from '../../protocol/access/audit.ts'
 import { readUtf8 } from '../../src/runtime/disk-text.ts'
 import { type Disk, DiskError } from '../../src/runtime/ports.ts'
 import { inOrder, shareOf } from '../../src/security/audit/index.ts'

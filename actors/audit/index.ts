@@ -11,7 +11,7 @@ import {
   CollectAudit,
   KeepAudit,
   ReadAudit,
-} from '../../protocol/audit.ts'
+} from '../../protocol/access/audit.ts'
 import { failure } from '../../protocol/errors.ts'
 import {
   type ChildSpec,

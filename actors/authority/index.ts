@@ -3,7 +3,7 @@
  * it. Its ids differ from the `state` module's ids, so that commands do not confuse the two.
  */
 import Type from 'typebox'
-import { authorityLog, authorityState } from '../../protocol/servers.ts'
+import { authorityLog, authorityState } from '../../protocol/hosts/servers.ts'
 import { nodeModule } from '../../src/runtime/index.ts'
 import { log, logOptions, logSettings } from '../log/index.ts'
 import { state } from '../state/index.ts'

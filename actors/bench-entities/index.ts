@@ -1,7 +1,7 @@
 /** The node of `meseta bench entities`: a machine whose whole context is replaced by each request. */
 import Type from 'typebox'
 import { assign, createMachine } from 'xstate'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { defaultCluster } from '../../protocol/subjects.ts'
 import { tracing } from '../../src/bench/tracing.ts'
 import { nodeModule, type Ports } from '../../src/runtime/index.ts'

@@ -1,6 +1,6 @@
 /** The input from which the isolators plan a container. */
 
-import type { Team } from '../../protocol/teams.ts'
+import type { Team } from '../../protocol/access/teams.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'

@@ -3,8 +3,8 @@
  * rules when it launches an executor, and stores them with it.
  */
 
+import { teamUids } from '../../protocol/access/teams.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
-import { teamUids } from '../../protocol/teams.ts'
 import type { ContainerInfo, LinuxInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { imageCapabilities } from '../../src/containers/images/index.ts'

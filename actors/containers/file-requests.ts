@@ -1,7 +1,7 @@
 /** Asks the scheduler for the files that were sent with a service or job (protocol/work/files.ts). */
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import type { Failure } from '../../protocol/errors.ts'
-import type { Reply } from '../../protocol/message.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { CHUNK_BYTES, GetSentFile, sentFileOf } from '../../protocol/work/files.ts'
 import { filesOfVolume } from '../../protocol/work/task-files.ts'

@@ -3,7 +3,7 @@
  * work for a provisional user (user.ts). Afterwards the image's user takes over what they have made.
  */
 import { posix } from 'node:path'
-import { taskUser } from '../../protocol/task-user.ts'
+import { taskUser } from '../../protocol/agent/task-user.ts'
 import { findImageUser } from '../../src/containers/images/index.ts'
 import { isPersistentVolume } from '../../src/resources/index.ts'
 import { isStorageInImage } from '../../src/resources/service-storage.ts'

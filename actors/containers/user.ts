@@ -5,8 +5,8 @@
  * the image, unless the container sets `image_user`. A built-in user wins over both.
  */
 
+import { taskUser } from '../../protocol/agent/task-user.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
-import { taskUser } from '../../protocol/task-user.ts'
 import type { CommandInfo } from '../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'

@@ -6,9 +6,9 @@
  * everything that they know.
  */
 
-import { decode, encode } from '../../protocol/codec.ts'
-import { Detect, LeaderFound, NoLeader } from '../../protocol/detector.ts'
-import { Leader } from '../../protocol/leader.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
+import { Detect, LeaderFound, NoLeader } from '../../protocol/master/detector.ts'
+import { Leader } from '../../protocol/master/leader.ts'
 import { type Subjects, subjects } from '../../protocol/subjects.ts'
 import { backoff } from '../../src/base/time.ts'
 import type { ChildSpec, Context, Pid } from '../../src/runtime/index.ts'

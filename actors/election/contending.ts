@@ -1,6 +1,7 @@
 /** How a candidate asks the log's writer to be elected, and handles the result. */
-import { Elected } from '../../protocol/election.ts'
-import { Elect } from '../../protocol/log.ts'
+
+import { Elect } from '../../protocol/log/index.ts'
+import { Elected } from '../../protocol/master/election.ts'
 import type { AskError, Context, Pid } from '../../src/runtime/index.ts'
 import { askOwnDisk } from '../log/index.ts'
 

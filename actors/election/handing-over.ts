@@ -2,7 +2,7 @@
  * A leader whose disk is full or fails hands over, if others can lead. Its lease does not end by itself,
  * because the other replicas extend it.
  */
-import { Resign } from '../../protocol/log.ts'
+import { Resign } from '../../protocol/log/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { askOtherVoters, askOwnDisk } from '../log/index.ts'
 import { die, type ElectionState } from './contending.ts'

@@ -8,7 +8,7 @@
  * lost, this actor dies and takes them down, and they restart as followers. In an orderly stop they end first,
  * and this actor then returns the lease.
  */
-import { Demoted, LeaseExtended, Members } from '../../protocol/log.ts'
+import { Demoted, LeaseExtended, Members } from '../../protocol/log/index.ts'
 import { type ChildSpec, child, type Pid, pid, statechart } from '../../src/runtime/index.ts'
 import { die, type ElectionArgs, type ElectionState } from './contending.ts'
 import { checkDisks, resign } from './handing-over.ts'

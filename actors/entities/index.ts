@@ -20,8 +20,12 @@ import { DISCARDED_PREFIX, GIVEN_UP_PREFIX, isKept, RESERVED_MAX } from './store
 import { QUEUE_PREFIX } from './store/queue.ts'
 import { MAIL_PREFIX, UPGRADED_PREFIX } from './store/record.ts'
 
-export type { EntityAddress, EntityPage } from '../../protocol/entities.ts'
-export type { AwaitedPromise, EntityHistory, HistoryEntry } from '../../protocol/entity-history.ts'
+export type {
+  AwaitedPromise,
+  EntityHistory,
+  HistoryEntry,
+} from '../../protocol/entities/history.ts'
+export type { EntityAddress, EntityPage } from '../../protocol/entities/index.ts'
 export type { JobInput } from '../../src/workloads/job-input.ts'
 export type { RunError, RunResult } from '../../src/workloads/run-result.ts'
 export { type EntitiesOfOptions, entitiesOf } from './client/client.ts'

@@ -5,7 +5,7 @@
  * agent dies, the command continues, and a new actor recovers it.
  */
 
-import { agentToExecutor, ExecutorEnded, ReportStatus } from '../../protocol/container.ts'
+import { agentToExecutor, ExecutorEnded, ReportStatus } from '../../protocol/agent/container.ts'
 import { ok, type Result } from '../../protocol/result.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'

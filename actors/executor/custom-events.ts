@@ -1,8 +1,8 @@
 /** Publishes the events of a custom executor, and fails the tasks that cannot reach it. */
 
-import { encode } from '../../protocol/codec.ts'
-import { ReportStatus } from '../../protocol/container.ts'
-import type * as api from '../../protocol/executor.ts'
+import { ReportStatus } from '../../protocol/agent/container.ts'
+import type * as api from '../../protocol/agent/executor.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import { excessText } from '../../protocol/sizes.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'

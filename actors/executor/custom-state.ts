@@ -1,8 +1,8 @@
 /** The state of a custom executor's actor. */
 
-import type { Format } from '../../protocol/codec.ts'
-import type { ExecutorEnded } from '../../protocol/container.ts'
-import type { Payload } from '../../protocol/message.ts'
+import type { ExecutorEnded } from '../../protocol/agent/container.ts'
+import type { Format } from '../../protocol/encoding/codec.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import type { AgentInfo } from '../../protocol/v1/agent.ts'
 import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { Volume } from '../../protocol/v1/resources.ts'

@@ -8,7 +8,6 @@
  * only logged; the end of the container decides.
  */
 
-import { decode, decodeLimits, encode } from '../../protocol/codec.ts'
 import {
   agentToExecutor,
   ExecutorEnded,
@@ -16,11 +15,12 @@ import {
   ExecutorSubscribed,
   ReportData,
   ReportStatus,
-} from '../../protocol/container.ts'
+} from '../../protocol/agent/container.ts'
+import * as api from '../../protocol/agent/executor.ts'
+import { decode, decodeLimits, encode } from '../../protocol/encoding/codec.ts'
 import { errorReply, type Failure, fail, failure } from '../../protocol/errors.ts'
-import * as api from '../../protocol/executor.ts'
-import type { Payload } from '../../protocol/message.ts'
 import { ok, type Result } from '../../protocol/result.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { sizeLimits } from '../../protocol/sizes.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'

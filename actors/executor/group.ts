@@ -15,8 +15,8 @@ import {
   executorToAgent,
   ReportStatus,
   StatusTaken,
-} from '../../protocol/container.ts'
-import type * as api from '../../protocol/executor.ts'
+} from '../../protocol/agent/container.ts'
+import type * as api from '../../protocol/agent/executor.ts'
 import type { KillPolicy } from '../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'

@@ -2,7 +2,7 @@
  * Logins for custom executors, if brokers require them: the agent creates credentials for each run,
  * which are a secret of its container. Tasks get theirs from the scheduler of services, in the same file.
  */
-import { loginFile, loginVariable } from '../../protocol/task-logins.ts'
+import { loginFile, loginVariable } from '../../protocol/access/task-logins.ts'
 import type { ContainerInfo, TaskInfo } from '../../protocol/v1/index.ts'
 import type { Volume } from '../../protocol/v1/resources.ts'
 import { parseAddress } from '../../src/adapters/nats/address.ts'

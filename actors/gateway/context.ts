@@ -1,5 +1,5 @@
 /** What the gateway's request handlers depend on. */
-import type { Leader } from '../../protocol/leader.ts'
+import type { Leader } from '../../protocol/master/leader.ts'
 import type { Subjects } from '../../protocol/subjects.ts'
 import type { HttpExchange } from '../../src/runtime/ports.ts'
 import type { Acls } from '../../src/security/acl/index.ts'

@@ -6,9 +6,9 @@
  * and restarts those that serve readers, so that no scheduler loses its stream over them.
  */
 
-import { detectorToOwner } from '../../protocol/detector.ts'
 import { MesetaError } from '../../protocol/errors.ts'
-import type { Leader } from '../../protocol/leader.ts'
+import { detectorToOwner } from '../../protocol/master/detector.ts'
+import type { Leader } from '../../protocol/master/leader.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { hostPortText } from '../../src/base/input/address.ts'
 import type { DaemonContext } from '../../src/runtime/daemon-context.ts'

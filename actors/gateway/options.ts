@@ -1,7 +1,7 @@
 /** The options of a gateway. */
 import Type, { type Static } from 'typebox'
+import { loginTags } from '../../protocol/access/teams.ts'
 import { MesetaError } from '../../protocol/errors.ts'
-import { loginTags } from '../../protocol/teams.ts'
 import { hostPortText, parseHostPort } from '../../src/base/input/address.ts'
 import { isIpAddress } from '../../src/base/input/ip-address.ts'
 import { isLoopback } from '../../src/security/servers/server.ts'

@@ -1,6 +1,6 @@
 /** Asks replicas how they are: whether this node can write the log, and whether others could instead. */
-import { Positions } from '../../protocol/log.ts'
-import type { Payload, Reply } from '../../protocol/message.ts'
+import { Positions } from '../../protocol/log/index.ts'
+import type { Payload, Reply } from '../../protocol/schemas/message.ts'
 import type { Context, Outcome } from '../../src/runtime/index.ts'
 import { isVoter, tallyOf } from './quorum.ts'
 import { replicaOf, timing } from './replica/state.ts'

@@ -1,6 +1,6 @@
 /**
  * A replicated log: a replica and a writer on each node that is named. Other actors use
- * it by the messages of `protocol/log.ts`:
+ * it by the messages of `protocol/log/index.ts`:
  *
  *     log@<node>          READ, POSITIONS, CATCH_UP, CHANGE_MEMBERS
  *     log-writer@<node>   ELECT -> {epoch}, APPEND, TRUNCATE, RESIGN; the owner may get DEMOTED
@@ -10,7 +10,7 @@
  */
 
 import { MesetaError } from '../../protocol/errors.ts'
-import { replicaMessages } from '../../protocol/log.ts'
+import { replicaMessages } from '../../protocol/log/index.ts'
 import { type ChildSpec, child, statechart, supervisor } from '../../src/runtime/index.ts'
 import { changeHandlers } from './members/changing-members.ts'
 import { choosingMembers } from './members/choosing-members.ts'

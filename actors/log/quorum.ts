@@ -11,7 +11,13 @@
  * vectors of Michael et al., "Recovering Shared Objects Without Stable Storage" (DISC 2017).
  */
 import { MesetaError } from '../../protocol/errors.ts'
-import type { Ensemble, Generations, PromiseReply, Status, WriteReply } from '../../protocol/log.ts'
+import type {
+  Ensemble,
+  Generations,
+  PromiseReply,
+  Status,
+  WriteReply,
+} from '../../protocol/log/index.ts'
 
 export type { Ensemble }
 

@@ -4,19 +4,24 @@
  * do is reported to its author (faults/).
  */
 
-import { personOf } from '../../protocol/audit.ts'
-import { decode, decodeLimits, type Format, formatOf } from '../../protocol/codec.ts'
-import type { CallFault } from '../../protocol/dropped-calls.ts'
+import { personOf } from '../../protocol/access/audit.ts'
+import { forPrincipalOf } from '../../protocol/access/speaker.ts'
+import { loginTags } from '../../protocol/access/teams.ts'
+import { decode, decodeLimits, type Format, formatOf } from '../../protocol/encoding/codec.ts'
+import { schemaReader } from '../../protocol/encoding/schema-reader.ts'
 import { type ErrorReply, errorReply, type Failure, failure } from '../../protocol/errors.ts'
-import { malformedLaunches } from '../../protocol/launches.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
-import { type Call, callProblem, schedulerCalls, validateCall } from '../../protocol/scheduler.ts'
-import { schemaReader } from '../../protocol/schema-reader.ts'
+import type { CallFault } from '../../protocol/scheduler/dropped-calls.ts'
+import {
+  type Call,
+  callProblem,
+  schedulerCalls,
+  validateCall,
+} from '../../protocol/scheduler/index.ts'
+import { malformedLaunches } from '../../protocol/scheduler/launches.ts'
+import { isTaskFileCall, type TaskFileCall } from '../../protocol/scheduler/task-files.ts'
 import { abridged, clipped, sizeLimits, sizeOf } from '../../protocol/sizes.ts'
-import { forPrincipalOf } from '../../protocol/speaker.ts'
 import { newFramework as newSubject } from '../../protocol/subjects.ts'
-import { isTaskFileCall, type TaskFileCall } from '../../protocol/task-files.ts'
-import { loginTags } from '../../protocol/teams.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { encodeAnswer } from '../../src/runtime/paging/index.ts'
 import { auditedForFramework } from './access/audit.ts'

@@ -2,8 +2,9 @@
  * Keeps a cluster to one set of masters. A master with a separate log elects itself, and answers the
  * same calls as the cluster's leader.
  */
-import type { Reply } from '../../protocol/message.ts'
+
 import type { GetMaster } from '../../protocol/operator/index.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { ClusterView, RunningView } from '../../src/runtime/module.ts'
 

@@ -10,8 +10,8 @@
 
 import { join } from 'node:path'
 import Type from 'typebox'
-import { Elected } from '../../protocol/election.ts'
-import { defaultGraceMs } from '../../protocol/preemption.ts'
+import { Elected } from '../../protocol/master/election.ts'
+import { defaultGraceMs } from '../../protocol/master/preemption.ts'
 import { defined } from '../../src/base/defined.ts'
 import {
   type ChildSpec,

@@ -2,9 +2,9 @@
  * Starts the leadership. The master answers on the leader's subjects, announces itself, and gives
  * the agents in the registry time to return.
  */
-import { Recover, UpdateWeights } from '../../protocol/allocator.ts'
-import { encode, formatOf } from '../../protocol/codec.ts'
-import type { Leader } from '../../protocol/leader.ts'
+import { Recover, UpdateWeights } from '../../protocol/allocator/index.ts'
+import { encode, formatOf } from '../../protocol/encoding/codec.ts'
+import type { Leader } from '../../protocol/master/leader.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { prunePeriodically } from './agents/prune.ts'
 import { markMissing } from './agents/unreachable.ts'

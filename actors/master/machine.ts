@@ -9,12 +9,12 @@
  * Messages that a state does not accept are refused, so agents turn to the leader.
  */
 import { assertEvent, setup } from 'xstate'
-import { agentToMaster } from '../../protocol/agent.ts'
-import { allocatorToMaster } from '../../protocol/allocator.ts'
-import { AgentAudit } from '../../protocol/audit.ts'
-import type { Elected } from '../../protocol/election.ts'
-import { Members } from '../../protocol/log.ts'
-import type { Payload } from '../../protocol/message.ts'
+import { AgentAudit } from '../../protocol/access/audit.ts'
+import { agentToMaster } from '../../protocol/agent/index.ts'
+import { allocatorToMaster } from '../../protocol/allocator/index.ts'
+import { Members } from '../../protocol/log/index.ts'
+import type { Elected } from '../../protocol/master/election.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { type MasterArgs, newState } from './books/new-state.ts'
 import type { MasterState } from './books/state.ts'

@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { MesetaError } from '../../protocol/errors.ts'
-import { preemptionSettings } from '../../protocol/preemption.ts'
+import { preemptionSettings } from '../../protocol/master/preemption.ts'
 import type { DomainInfo } from '../../protocol/v1/agent.ts'
 import { formatFault, parseFaultDomain } from '../../src/resources/index.ts'
 import { NOMINATION_TIMEOUT_MS } from '../allocator/index.ts'

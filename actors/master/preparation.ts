@@ -3,10 +3,10 @@
  * agents that takes a quarter of a second, which is too long for a new leader: it gets messages
  * from all of them at once and must extend its lease at the same time.
  */
-import { agentToMaster } from '../../protocol/agent.ts'
-import type { Message } from '../../protocol/message.ts'
+import { agentToMaster } from '../../protocol/agent/index.ts'
 import { masterCalls } from '../../protocol/operator/index.ts'
-import { schedulerCalls } from '../../protocol/scheduler.ts'
+import { schedulerCalls } from '../../protocol/scheduler/index.ts'
+import type { Message } from '../../protocol/schemas/message.ts'
 import { type Context, inSlices } from '../../src/runtime/index.ts'
 
 /** By then a single master leads, and has answered the waiting calls. */

@@ -1,9 +1,9 @@
 /** Recovery: a new leader reads the known agents and its epoch from the registry. */
 
-import type { Elected } from '../../protocol/election.ts'
 import { advice } from '../../protocol/errors.ts'
-import type { Payload } from '../../protocol/message.ts'
-import { RecoverRegistry } from '../../protocol/registrar.ts'
+import type { Elected } from '../../protocol/master/election.ts'
+import { RecoverRegistry } from '../../protocol/master/registrar.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { fromRegistry } from '../../src/registry/index.ts'
 import { type Context, deepFreeze } from '../../src/runtime/index.ts'
 import { recoverPolicy } from './access/policy.ts'

@@ -1,5 +1,5 @@
-/** Keeps a copy of the scheduler's table of names (protocol/names.ts). Without a scheduler, it stays as it is. */
-import { decode, encode } from '../../protocol/codec.ts'
+/** Keeps a copy of the scheduler's table of names (protocol/network/names.ts). Without a scheduler, it stays as it is. */
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import {
   GetNames,
   keyOfEntry,
@@ -7,8 +7,8 @@ import {
   type NamesDifference,
   type NameTable,
   validateNamesEvent,
-} from '../../protocol/names.ts'
-import { joinPages } from '../../protocol/paging.ts'
+} from '../../protocol/network/names.ts'
+import { joinPages } from '../../protocol/schemas/paging.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { backoff } from '../../src/base/time.ts'
 import { bucketDigests, bucketOf } from '../../src/names/digests.ts'

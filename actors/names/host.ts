@@ -1,7 +1,7 @@
 /** What an agent does on its host for names: it stores the table, and keeps the resolver running. */
 
 import { basename, dirname, resolve } from 'node:path'
-import type { NameTable } from '../../protocol/names.ts'
+import type { NameTable } from '../../protocol/network/names.ts'
 import { lateMountCommand } from '../../src/adapters/processes/perl-isolation.ts'
 import { parseMountinfo } from '../../src/base/mountinfo.ts'
 import { poll } from '../../src/base/time.ts'

@@ -3,7 +3,7 @@
  * keeps the host's resolver (src/names) running, which does the rest. It passes on what the resolver
  * has refused. Supervised by the agent's node.
  */
-import type { NameTable } from '../../protocol/names.ts'
+import type { NameTable } from '../../protocol/network/names.ts'
 import { RESOLVER_FORMAT } from '../../src/names/index.ts'
 import {
   type ChildSpec,

@@ -1,6 +1,6 @@
 /** Tells the scheduler which connections this host has refused, and which addresses it has. */
-import { encode } from '../../protocol/codec.ts'
-import { ReportRefusals } from '../../protocol/names.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
+import { ReportRefusals } from '../../protocol/network/names.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { PolicyStatus } from '../../src/names/index.ts'
 import type { Context } from '../../src/runtime/index.ts'

@@ -1,5 +1,5 @@
 /** Gets the certificates that routes name from the scheduler. They stay in memory. */
-import type { Reply } from '../../protocol/message.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import { GetCertificate } from '../../protocol/work/certificates.ts'
 import { certificateWarnings, readCertificate } from '../../src/proxy/certificate.ts'
 import type { ProxyServer } from '../../src/proxy/server.ts'

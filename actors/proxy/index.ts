@@ -7,16 +7,16 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import Type, { type Static } from 'typebox'
-import { decode } from '../../protocol/codec.ts'
+import { decode } from '../../protocol/encoding/codec.ts'
 import { MesetaError } from '../../protocol/errors.ts'
-import { joinPages } from '../../protocol/paging.ts'
 import {
   type Route,
   UNSERVED_MAX,
   UNSERVED_TEXT_MAX,
   type UnservedPort,
   validateWorkEvent,
-} from '../../protocol/routes.ts'
+} from '../../protocol/network/routes.ts'
+import { joinPages } from '../../protocol/schemas/paging.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { validateScalingEvent } from '../../protocol/work/scaling.ts'
 import { parseHostPort } from '../../src/base/input/address.ts'

@@ -2,7 +2,7 @@
  * Calls the scheduler. A login of the role `proxy` reaches it only on `workRoutes`. Logins of the
  * role `node` have only `workCall`.
  */
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Context } from '../../src/runtime/index.ts'
 

@@ -4,7 +4,7 @@
  * before the first part is truncated. If the leader is lost in the meantime, the log is only longer
  * than necessary.
  */
-import { Append, Truncate } from '../../protocol/log.ts'
+import { Append, Truncate } from '../../protocol/log/index.ts'
 import type { Change, Kind } from '../../src/registry/index.ts'
 import { countRecords, encodeEntry, keysOf, weightOf } from '../../src/registry/records.ts'
 import type { Context } from '../../src/runtime/index.ts'

@@ -8,8 +8,8 @@
  * registrar: the change may or may not be in the log, and only a new election can tell.
  */
 import { failure } from '../../protocol/errors.ts'
-import { Append, Positions, SkipEpochs } from '../../protocol/log.ts'
-import { registrarMessages } from '../../protocol/registrar.ts'
+import { Append, Positions, SkipEpochs } from '../../protocol/log/index.ts'
+import { registrarMessages } from '../../protocol/master/registrar.ts'
 import { readRun } from '../../src/framework/log-reading.ts'
 import {
   apply,

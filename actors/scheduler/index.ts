@@ -7,13 +7,13 @@
  * over. Tasks keep running meanwhile. The new leader compares what should run with what does.
  */
 import Type from 'typebox'
-import { Elected } from '../../protocol/election.ts'
+import { Elected } from '../../protocol/master/election.ts'
 import {
   ReloadRecords,
   schedulerLeaderId,
   schedulerLogId,
   schedulerStateId,
-} from '../../protocol/restore.ts'
+} from '../../protocol/work/backups.ts'
 import { child, nodeModule, pid, statechart, supervisor } from '../../src/runtime/index.ts'
 import { election } from '../election/index.ts'
 import { log, logOptions, logSettings } from '../log/index.ts'

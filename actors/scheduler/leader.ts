@@ -4,8 +4,8 @@
  * actor, whose callbacks (events.ts) update the parts.
  */
 
-import { frameworkRecord } from '../../protocol/restore.ts'
-import { taskUser } from '../../protocol/task-user.ts'
+import { taskUser } from '../../protocol/agent/task-user.ts'
+import { frameworkRecord } from '../../protocol/work/backups.ts'
 import { schedulerFrameworkName, schedulerLabel } from '../../protocol/work/framework.ts'
 import { roleOfName } from '../../protocol/work/names.ts'
 import { type Driver, type SchedulerCallbacks, scheduler } from '../../src/framework/index.ts'

@@ -17,11 +17,11 @@ import {
   type RunningExecutor,
   type RunTasks,
   StatusUpdate,
-} from '../../protocol/agent.ts'
-import { encode } from '../../protocol/codec.ts'
-import { LeaderFound } from '../../protocol/detector.ts'
-import type { Leader } from '../../protocol/leader.ts'
-import type { Payload } from '../../protocol/message.ts'
+} from '../../protocol/agent/index.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
+import { LeaderFound } from '../../protocol/master/detector.ts'
+import type { Leader } from '../../protocol/master/leader.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'

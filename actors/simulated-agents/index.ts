@@ -3,7 +3,7 @@
  * of them, unless each has a node of its own.
  */
 import Type from 'typebox'
-import { Detect, detectorToOwner, LeaderFound } from '../../protocol/detector.ts'
+import { Detect, detectorToOwner, LeaderFound } from '../../protocol/master/detector.ts'
 import { formatFault, parseResources, resources, toWire } from '../../src/resources/index.ts'
 import {
   type ChildSpec,

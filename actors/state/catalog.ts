@@ -4,8 +4,8 @@
  */
 import { LRUCache } from 'lru-cache'
 import type { Failure } from '../../protocol/errors.ts'
-import { RESTORING, type Unreadable } from '../../protocol/state.ts'
-import { applySplice, type Entry, recordsOf, type Single } from '../../protocol/state-records.ts'
+import { RESTORING, type Unreadable } from '../../protocol/state/index.ts'
+import { applySplice, type Entry, recordsOf, type Single } from '../../protocol/state/records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { Garbage, UNKNOWN_MS } from './garbage.ts'
 import { SortedNames } from './sorted-names.ts'
@@ -64,7 +64,7 @@ export class Catalog {
   liveBytes = 0
   /** The position at which the last restore has ended, if the catalog has taken that. */
   restored = 0
-  /** The highest epoch so far: see protocol/state-records.ts. */
+  /** The highest epoch so far: see protocol/state/records.ts. */
   #epoch = 0
   #takenBytes = 0
   /** Some positions, with the size of all entries that were taken before each. */

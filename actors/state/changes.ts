@@ -1,13 +1,13 @@
 /** The requests that change variables. */
 import { type Failure, failure } from '../../protocol/errors.ts'
-import type { Payload } from '../../protocol/message.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import {
   COMMIT_BYTES_MAX,
   CommitVariables,
   type ExpungeVariable,
   type StoreVariable,
   VALUE_BYTES_MAX,
-} from '../../protocol/state.ts'
+} from '../../protocol/state/index.ts'
 import type { Handlers } from '../../src/runtime/index.ts'
 import { recordOf } from './changing.ts'
 import { roomProblem } from './room.ts'

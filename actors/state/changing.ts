@@ -1,7 +1,7 @@
 /** Changes of variables: written to the log, then taken into the catalog, then told. */
 import { failure } from '../../protocol/errors.ts'
-import { Append } from '../../protocol/log.ts'
-import { difference, encodeRecord, type Record, recordsOf } from '../../protocol/state-records.ts'
+import { Append } from '../../protocol/log/index.ts'
+import { difference, encodeRecord, type Record, recordsOf } from '../../protocol/state/records.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { growthOf } from './room.ts'
 import { close, failureOf, inTerm, type Operation, type StateActor } from './state.ts'

@@ -6,9 +6,9 @@
  * A log that has held obsolete values for half of `purgeMs` is purged: the same steps go on, however small it is,
  * until all that it held then is truncated. That leaves nothing obsolete, so an idle state is purged once.
  */
-import { Truncate } from '../../protocol/log.ts'
-import { BATCH_BYTES } from '../../protocol/state.ts'
-import type { Record } from '../../protocol/state-records.ts'
+import { Truncate } from '../../protocol/log/index.ts'
+import { BATCH_BYTES } from '../../protocol/state/index.ts'
+import type { Record } from '../../protocol/state/records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { APPEND_TIMEOUT_MS, append } from './changing.ts'

@@ -3,7 +3,7 @@
  * it knows of no higher epoch. Requests that arrive during such a round wait for the next one, because the
  * confirmation must be newer than the request.
  */
-import { Confirm } from '../../protocol/log.ts'
+import { Confirm } from '../../protocol/log/index.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { close, enqueue, failureOf, inTerm, type Operation, type StateActor } from './state.ts'
 

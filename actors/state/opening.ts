@@ -1,7 +1,7 @@
 /** How a state becomes the writer: it is elected, and reads the rest of the log into its catalog. */
 import { type Failure, failure } from '../../protocol/errors.ts'
-import { Elect, isTruncatedRead, Positions } from '../../protocol/log.ts'
-import { decodeRecord } from '../../protocol/state-records.ts'
+import { Elect, isTruncatedRead, Positions } from '../../protocol/log/index.ts'
+import { decodeRecord } from '../../protocol/state/records.ts'
 import { readRun } from '../../src/framework/log-reading.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { Catalog, unreadableIn } from './catalog.ts'

@@ -6,7 +6,7 @@ import {
   LEASE_PREFIX,
   type ListVariables,
   type SnapshotVariables,
-} from '../../protocol/state.ts'
+} from '../../protocol/state/index.ts'
 import type { Handlers } from '../../src/runtime/index.ts'
 import type { Catalog } from './catalog.ts'
 import { pageOf, sizeOf, type Values } from './reading.ts'

@@ -1,6 +1,6 @@
 /** Values: from memory, or read again from their positions in the log. */
 import { type Failure, failure } from '../../protocol/errors.ts'
-import { isTruncatedRead } from '../../protocol/log.ts'
+import { isTruncatedRead } from '../../protocol/log/index.ts'
 import {
   applySplice,
   bytesOf,
@@ -8,7 +8,7 @@ import {
   recordsOf,
   type Single,
   type Stored,
-} from '../../protocol/state-records.ts'
+} from '../../protocol/state/records.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { readRun } from '../../src/framework/log-reading.ts'
 import type { Context } from '../../src/runtime/index.ts'

@@ -3,7 +3,7 @@
  * for that: their owner removes them when the state nears what its memory and its disk can hold.
  */
 import { type Failure, failure } from '../../protocol/errors.ts'
-import type { Room } from '../../protocol/state.ts'
+import type { Room } from '../../protocol/state/index.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import type { VariableKind } from './catalog.ts'

@@ -1,6 +1,6 @@
 /** The steps that requests to a state share: they wait for their variables, and answer once that is safe. */
 import { type Failure, failure } from '../../protocol/errors.ts'
-import type { Record } from '../../protocol/state-records.ts'
+import type { Record } from '../../protocol/state/records.ts'
 import type { Context, ReplyTo } from '../../src/runtime/index.ts'
 import { append } from './changing.ts'
 import { compactIfNeeded, mustWaitForCompaction } from './compaction.ts'

@@ -1,5 +1,5 @@
 /**
- * State: named variables in a replicated log, for any actor (protocol/state.ts). Each node of the log has one.
+ * State: named variables in a replicated log, for any actor (protocol/state/index.ts). Each node of the log has one.
  * The one that receives a request is elected as the writer of the log, so clients are served fastest if they
  * stay with one node, and may switch to another at any time.
  *
@@ -7,8 +7,8 @@
  * waiting requests, and is elected again for the next one.
  */
 import { failure } from '../../protocol/errors.ts'
-import { Demoted } from '../../protocol/log.ts'
-import { LocateState, stateMessages } from '../../protocol/state.ts'
+import { Demoted } from '../../protocol/log/index.ts'
+import { LocateState, stateMessages } from '../../protocol/state/index.ts'
 import { type ChildSpec, child, parsePid, pid, table } from '../../src/runtime/index.ts'
 import { unreadableIn } from './catalog.ts'
 import { changes } from './changes.ts'

@@ -1,5 +1,5 @@
 /** Stores statuses and acknowledgements, and forwards the first status of each stream. */
-import type { Payload } from '../../protocol/message.ts'
+
 import {
   AcknowledgementIgnored,
   type agentToUpdates,
@@ -7,7 +7,8 @@ import {
   StreamAcknowledged,
   StreamsRecovered,
   UpdateStored,
-} from '../../protocol/updates.ts'
+} from '../../protocol/agent/updates.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import { backoff } from '../../src/base/time.ts'
 import { hex } from '../../src/base/uuid.ts'

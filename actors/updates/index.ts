@@ -6,7 +6,7 @@
  * with it; both then recover from disk. A failed write ends both, because the content of the disk
  * is then unknown.
  */
-import { agentToUpdates } from '../../protocol/updates.ts'
+import { agentToUpdates } from '../../protocol/agent/updates.ts'
 import { type ChildSpec, statechart } from '../../src/runtime/index.ts'
 import {
   acknowledge,

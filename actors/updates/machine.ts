@@ -3,7 +3,7 @@
  * only while it runs. The agent pauses it while it is not registered with a master.
  */
 import { setup } from 'xstate'
-import { agentToUpdates } from '../../protocol/updates.ts'
+import { agentToUpdates } from '../../protocol/agent/updates.ts'
 import type { Context } from '../../src/runtime/index.ts'
 import { recover, resend, type UpdatesArgs, type UpdatesState } from './forwarding.ts'
 

@@ -1,5 +1,5 @@
 /** The streams of statuses as data: stored statuses, those in flight, and the effect of an acknowledgement. */
-import { pack, unpack } from '../../protocol/codec.ts'
+import { pack, unpack } from '../../protocol/encoding/codec.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import { hex } from '../../src/base/uuid.ts'
 import type { StoreOperation } from '../../src/runtime/index.ts'

@@ -1,6 +1,6 @@
 /** The clusters of the benchmark `allocation`. The parameters are those of Mesos. */
 import { type AllocationOptions, loadPolicy } from '../../actors/allocator/index.ts'
-import { type FrameworkOptions, UpdateQuota } from '../../protocol/allocator.ts'
+import { type FrameworkOptions, UpdateQuota } from '../../protocol/allocator/index.ts'
 import type { QuotaConfig } from '../../protocol/v1/quota.ts'
 import type { Resource, ValueScalar } from '../../protocol/v1/resources.ts'
 import { type Context, pid } from '../../src/runtime/index.ts'

@@ -19,8 +19,8 @@ import {
   UpdateAgent,
   UpdateAllocation,
   UpdateInverseOffer,
-} from '../../protocol/allocator.ts'
-import type { Message, Payload } from '../../protocol/message.ts'
+} from '../../protocol/allocator/index.ts'
+import type { Message, Payload } from '../../protocol/schemas/message.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { systemClock, systemPorts } from '../../src/adapters/index.ts'
 import { memoryBroker } from '../../src/adapters/memory/memory-broker.ts'

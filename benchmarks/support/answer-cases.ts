@@ -1,5 +1,5 @@
 /** The measurements of benchmarks/answers.ts, part by part. */
-import { encode, type Format } from '../../protocol/codec.ts'
+import { encode, type Format } from '../../protocol/encoding/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { type LightEvents, lightScheduler } from '../../src/bench/light-scheduler.ts'
 import {

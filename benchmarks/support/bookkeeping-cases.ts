@@ -8,7 +8,7 @@ import {
   UpdateAgent,
   UpdateAllocation,
   UpdateQuota,
-} from '../../protocol/allocator.ts'
+} from '../../protocol/allocator/index.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import type { Metric } from '../../protocol/v1/state.ts'
 import { pid } from '../../src/runtime/index.ts'

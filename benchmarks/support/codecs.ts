@@ -27,9 +27,9 @@ function replacementsFor(codec: Codec): Record<string, string> {
   if (codec === 'specialised') return unbundled
   return {
     ...unbundled,
-    [urlOf('protocol/schema-reader')]: 'export const schemaReader = () => () => undefined',
+    [urlOf('protocol/encoding/schema-reader')]: 'export const schemaReader = () => () => undefined',
     [urlOf('protocol/series/index')]:
-      `import { encode } from '${urlOf('protocol/codec')}'\nexport const seriesEncoder = () => encode`,
+      `import { encode } from '${urlOf('protocol/encoding/codec')}'\nexport const seriesEncoder = () => encode`,
   }
 }
 

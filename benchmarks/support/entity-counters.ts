@@ -2,7 +2,7 @@
 import Type from 'typebox'
 import { createMachine, fromPromise } from 'xstate'
 import { entities, entity } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { nodeModule } from '../../src/runtime/index.ts'
 
 export const Add = message(

@@ -8,7 +8,7 @@ import {
   type Share,
   SuppressOffers,
   UseResources,
-} from '../../protocol/allocator.ts'
+} from '../../protocol/allocator/index.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 import { contains, resources, subtract } from '../../src/resources/index.ts'
 import {

@@ -6,23 +6,23 @@
 import { readFileSync } from 'node:fs'
 import type { TSchema } from 'typebox'
 import { parse } from 'yaml'
-import { isAudited } from '../../protocol/audit.ts'
+import { isAudited } from '../../protocol/access/audit.ts'
+import { GetTaskLogins } from '../../protocol/access/task-logins.ts'
+import { executorCalls, executorEvents } from '../../protocol/agent/executor.ts'
 import { ErrorReply } from '../../protocol/errors.ts'
-import { clusterEvents } from '../../protocol/events.ts'
-import { executorCalls, executorEvents } from '../../protocol/executor.ts'
-import { Leader } from '../../protocol/leader.ts'
-import type { Message } from '../../protocol/message.ts'
-import { GetNames, NamesChanged, ReportRefusals } from '../../protocol/names.ts'
+import { clusterEvents } from '../../protocol/master/events.ts'
+import { Leader } from '../../protocol/master/leader.ts'
+import { GetNames, NamesChanged, ReportRefusals } from '../../protocol/network/names.ts'
+import { workEvents } from '../../protocol/network/routes.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator/index.ts'
-import { workEvents } from '../../protocol/routes.ts'
 import {
   allSchedulerEvents,
   OffersEvent,
   RescindEvent,
   schedulerCalls,
-} from '../../protocol/scheduler.ts'
+} from '../../protocol/scheduler/index.ts'
+import type { Message } from '../../protocol/schemas/message.ts'
 import { defaultCluster, type ExecutorAddress, subjects } from '../../protocol/subjects.ts'
-import { GetTaskLogins } from '../../protocol/task-logins.ts'
 import * as documents from '../../protocol/v1/index.ts'
 import { GetCertificate } from '../../protocol/work/certificates.ts'
 import { GetSentFile } from '../../protocol/work/files.ts'

@@ -1,7 +1,7 @@
 /** Changes of the members (docs/internals/members.md). */
 import Type, { type Static } from 'typebox'
-import { message } from '../message.ts'
-import { Uint64 } from '../schema.ts'
+import { message } from '../schemas/message.ts'
+import { Uint64 } from '../schemas/schema.ts'
 import { Ballot, Ensemble, Generations, Ignored, Reject, Status } from './values.ts'
 
 /** Replica -> the other actors of its log, or a replica that is behind. Not answered. */

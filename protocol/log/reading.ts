@@ -1,8 +1,8 @@
 /** Between readers and a replica. */
 import Type from 'typebox'
 import { type Details, type Failure, failure } from '../errors.ts'
-import { message, type Payload, type Reply } from '../message.ts'
-import { Bytes, Uint64 } from '../schema.ts'
+import { message, type Payload, type Reply } from '../schemas/message.ts'
+import { Bytes, Uint64 } from '../schemas/schema.ts'
 import { Ensemble, Generations, Status } from './values.ts'
 
 /**

@@ -1,7 +1,7 @@
 /** How a replica gets its vote, and the entries that it lacks. */
 import Type, { type Static } from 'typebox'
-import { message } from '../message.ts'
-import { Uint64 } from '../schema.ts'
+import { message } from '../schemas/message.ts'
+import { Uint64 } from '../schemas/schema.ts'
 import { Ballot, Ensemble, Entry, Generations, Status, Votes } from './values.ts'
 
 export const RecoverReply = Type.Object({

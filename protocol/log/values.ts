@@ -1,6 +1,6 @@
 /** What the messages of a log are made of. */
 import Type, { type Static } from 'typebox'
-import { Bytes, mapOf, Uint64 } from '../schema.ts'
+import { Bytes, mapOf, Uint64 } from '../schemas/schema.ts'
 
 /** The content of a position. NOP fills a hole. TRUNCATE: all positions before `to` are removed. */
 export const Body = Type.Union([

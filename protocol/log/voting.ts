@@ -1,7 +1,7 @@
 /** Between proposers and replicas: promises, leases, writes and their results. */
 import Type, { type Static } from 'typebox'
-import { message } from '../message.ts'
-import { Uint64 } from '../schema.ts'
+import { message } from '../schemas/message.ts'
+import { Uint64 } from '../schemas/schema.ts'
 import { Body, Entry, Generations, Ignored, Lease, Reject, Status, version } from './values.ts'
 
 /** The length of the granted lease, if it is shorter than the requested one. */

@@ -1,7 +1,7 @@
 /** Between a writer and its owner. */
 import Type from 'typebox'
-import { message } from '../message.ts'
-import { Bytes, Uint64 } from '../schema.ts'
+import { message } from '../schemas/message.ts'
+import { Bytes, Uint64 } from '../schemas/schema.ts'
 import { Members } from './members.ts'
 import { Lease } from './values.ts'
 import { Flush } from './voting.ts'

@@ -4,10 +4,10 @@
  * it is durable.
  */
 import Type, { type Static, type TProperties } from 'typebox'
-import { accepted } from '../calls.ts'
-import { member } from '../family.ts'
-import { list } from '../paging.ts'
-import { Double, Int32, named, Uint64 } from '../schema.ts'
+import { accepted } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { list } from '../schemas/paging.ts'
+import { Double, Int32, named, Uint64 } from '../schemas/schema.ts'
 import { AgentId, MachineId } from '../v1/ids.ts'
 import { ClusterStatus, MaintenanceSchedule } from '../v1/maintenance.ts'
 import { QuotaConfig, QuotaState } from '../v1/quota.ts'

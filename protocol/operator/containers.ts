@@ -5,9 +5,9 @@
  * ever, so each WAIT_CONTAINER has a time limit and may be repeated.
  */
 import Type, { type Static } from 'typebox'
-import { accepted, answered } from '../calls.ts'
-import { member } from '../family.ts'
-import { Int32, mapOf, named } from '../schema.ts'
+import { accepted, answered } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { Int32, mapOf, named } from '../schemas/schema.ts'
 import { CommandInfo } from '../v1/command.ts'
 import { ContainerInfo } from '../v1/container.ts'
 import { ContainerId } from '../v1/ids.ts'

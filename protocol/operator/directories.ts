@@ -1,6 +1,6 @@
 /** Whether an agent and a command have the same files. Host names and addresses cannot tell. */
 import Type from 'typebox'
-import { member } from '../family.ts'
+import { member } from '../schemas/family.ts'
 
 export const CompareDirectory = member(
   'COMPARE_DIRECTORY',

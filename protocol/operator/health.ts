@@ -3,13 +3,13 @@
  * they see to the leading master, which only keeps the reports. `src/health/` judges them.
  */
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { DiskSpace } from '../disk-space.ts'
-import { member } from '../family.ts'
-import { FailedChecks } from '../host-checks.ts'
-import { Ensemble } from '../log.ts'
-import { message } from '../message.ts'
-import { list } from '../paging.ts'
+import { DiskSpace } from '../agent/disk-space.ts'
+import { FailedChecks } from '../hosts/checks.ts'
+import { Ensemble } from '../log/index.ts'
+import { answered } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { message } from '../schemas/message.ts'
+import { list } from '../schemas/paging.ts'
 import { BackupsView } from './backups.ts'
 
 /** Between two reports of a node. */

@@ -1,7 +1,7 @@
 /** The images that an agent keeps. */
 import Type, { type Static } from 'typebox'
-import { member } from '../family.ts'
-import { named, Uint64 } from '../schema.ts'
+import { member } from '../schemas/family.ts'
+import { named, Uint64 } from '../schemas/schema.ts'
 import { Image } from '../v1/resources.ts'
 
 const pruned = Type.Object({

@@ -4,12 +4,12 @@
  */
 
 import Type, { type Static } from 'typebox'
-import { accepted, answered } from '../calls.ts'
-import { member } from '../family.ts'
-import { offerGrantFields, offerGrantKey } from '../offer-grants.ts'
-import { NominatedRoom, OfferReason } from '../offer-reasons.ts'
-import { list } from '../paging.ts'
-import { named } from '../schema.ts'
+import { NominatedRoom, OfferReason } from '../allocator/offer-reasons.ts'
+import { offerGrantFields, offerGrantKey } from '../master/offer-grants.ts'
+import { accepted, answered } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { list } from '../schemas/paging.ts'
+import { named } from '../schemas/schema.ts'
 import { FrameworkInfo } from '../v1/framework.ts'
 import { AgentId, FrameworkId, OfferId, TimeInfo } from '../v1/ids.ts'
 import { Offer } from '../v1/offer.ts'

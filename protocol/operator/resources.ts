@@ -4,9 +4,9 @@
  * carries it out afterwards.
  */
 import Type from 'typebox'
-import { accepted } from '../calls.ts'
-import { member } from '../family.ts'
-import { list } from '../paging.ts'
+import { accepted } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { list } from '../schemas/paging.ts'
 import { AgentId } from '../v1/ids.ts'
 import { Operation } from '../v1/offer.ts'
 import { Resource, ValueScalar } from '../v1/resources.ts'

@@ -1,7 +1,7 @@
 /** The sandboxes that an agent keeps. They outlast what any node remembers of their tasks. */
 import Type from 'typebox'
-import { answered } from '../calls.ts'
-import { Double } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { Double } from '../schemas/schema.ts'
 
 export const sandboxesListedMax = 1000
 

@@ -1,8 +1,8 @@
 /** The totals of a cluster. Meseta only. */
 
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { Double, mapOf, Uint32 } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { Double, mapOf, Uint32 } from '../schemas/schema.ts'
 
 const summary = Type.Object({
   /** `recovered`: known from the registry, but not registered again yet. */

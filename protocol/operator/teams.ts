@@ -3,10 +3,10 @@
  * family in operator.ts. Only an admin may change them. A change is answered once it is durable.
  */
 import Type, { type Static } from 'typebox'
-import { accepted, answered } from '../calls.ts'
-import { member } from '../family.ts'
-import { named } from '../schema.ts'
-import { AclDocument, policyChanges, Team } from '../teams.ts'
+import { AclDocument, policyChanges, Team } from '../access/teams.ts'
+import { accepted, answered } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { named } from '../schemas/schema.ts'
 
 const teamState = Type.Object({
   name: Type.String(),

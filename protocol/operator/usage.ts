@@ -1,8 +1,8 @@
 /** What the tasks of all frameworks have held and used in a period. Meseta only. */
 import Type, { type Static } from 'typebox'
-import { list } from '../paging.ts'
-import { Double, Uint32 } from '../schema.ts'
-import { UsageKind } from '../usage.ts'
+import { UsageKind } from '../master/usage.ts'
+import { list } from '../schemas/paging.ts'
+import { Double, Uint32 } from '../schemas/schema.ts'
 
 export const usageGroups = ['month', 'day', 'role', 'owner', 'job'] as const
 export type UsageGroup = (typeof usageGroups)[number]

@@ -1,5 +1,5 @@
 /** Encodes the messages that come with every task. */
-import type { Format } from '../codec.ts'
+import type { Format } from '../encoding/codec.ts'
 import { Series } from './series.ts'
 import { syntaxOf } from './syntax.ts'
 

@@ -1,5 +1,5 @@
 /** The most usual values of each format. All others are left to its general encoder. */
-import { encode, type Format } from '../codec.ts'
+import { encode, type Format } from '../encoding/codec.ts'
 import { type Output, putBytes, putPlainText, SHORT_MAX } from './output.ts'
 
 export interface Syntax {

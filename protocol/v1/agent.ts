@@ -1,6 +1,6 @@
 /** Documents that describe agents and masters. */
 import Type, { type Static } from 'typebox'
-import { named, Uint32 } from '../schema.ts'
+import { named, Uint32 } from '../schemas/schema.ts'
 import { Address, AgentId, DurationInfo } from './ids.ts'
 import { Attribute, Resource } from './resources.ts'
 

@@ -1,6 +1,6 @@
 /** Commands, checks and executors. */
 import Type, { type Static } from 'typebox'
-import { Bytes, named, Uint32 } from '../schema.ts'
+import { Bytes, named, Uint32 } from '../schemas/schema.ts'
 import { ContainerInfo, DiscoveryInfo, NetworkProtocol } from './container.ts'
 import { DurationInfo, ExecutorId, FrameworkId } from './ids.ts'
 import { Labels, Resource, Secret } from './resources.ts'

@@ -1,6 +1,6 @@
 /** Meseta only: the names that a container has and resolves. */
 import Type, { type Static } from 'typebox'
-import { named } from '../schema.ts'
+import { named } from '../schemas/schema.ts'
 
 /** Stands for the address at which a container reaches its host. */
 export const HOST_GATEWAY = 'host-gateway'

@@ -1,6 +1,6 @@
 /** Containers, their networks and limits, and service discovery. */
 import Type, { type Static } from 'typebox'
-import { named, saturatesAt, Uint32 } from '../schema.ts'
+import { named, saturatesAt, Uint32 } from '../schemas/schema.ts'
 import { ContainerNames } from './container-names.ts'
 import { ContainerId } from './ids.ts'
 import { ContainerPolicy } from './network-policy.ts'

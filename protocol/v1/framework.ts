@@ -1,6 +1,6 @@
 /** Documents that describe frameworks. */
 import Type, { type Static } from 'typebox'
-import { Empty, mapOf, named, saturatesAt } from '../schema.ts'
+import { Empty, mapOf, named, saturatesAt } from '../schemas/schema.ts'
 import { AgentId, FrameworkId } from './ids.ts'
 import { Labels, Resource, ValueScalar } from './resources.ts'
 

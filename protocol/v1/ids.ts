@@ -6,7 +6,7 @@
  * task, not the call.
  */
 import Type, { type Static } from 'typebox'
-import { Bytes, Int32, named } from '../schema.ts'
+import { Bytes, Int32, named } from '../schemas/schema.ts'
 import { newFramework, token } from '../subjects.ts'
 import { Parameter } from './resources.ts'
 

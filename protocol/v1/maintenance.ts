@@ -1,6 +1,6 @@
 /** Maintenance of machines. */
 import Type, { type Static } from 'typebox'
-import { named } from '../schema.ts'
+import { named } from '../schemas/schema.ts'
 import { FrameworkId, MachineId, TimeInfo, Unavailability } from './ids.ts'
 
 /** Identifies a machine by its host name, in upper or lower case. */

@@ -1,6 +1,6 @@
 /** Meseta only: which tasks may connect to which. src/resources/network-policy.ts has the rule. */
 import Type, { type Static } from 'typebox'
-import { named } from '../schema.ts'
+import { named } from '../schemas/schema.ts'
 
 const port = Type.Integer({ minimum: 1, maximum: 65_535 })
 

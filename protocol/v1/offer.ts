@@ -1,6 +1,6 @@
 /** Offers, inverse offers and the operations on them. */
 import Type, { type Static } from 'typebox'
-import { named } from '../schema.ts'
+import { named } from '../schemas/schema.ts'
 import { DomainInfo } from './agent.ts'
 import { ExecutorInfo } from './command.ts'
 import {

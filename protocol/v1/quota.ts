@@ -1,6 +1,6 @@
 /** Quota documents. */
 import Type, { type Static } from 'typebox'
-import { mapOf, named } from '../schema.ts'
+import { mapOf, named } from '../schemas/schema.ts'
 import { ValueScalar } from './resources.ts'
 
 const quotaConfig = Type.Object({

@@ -1,7 +1,7 @@
 /** How many calls frameworks may make. */
 import Type, { type Static } from 'typebox'
-import { document } from '../message.ts'
-import { Double, Uint64 } from '../schema.ts'
+import { document } from '../schemas/message.ts'
+import { Double, Uint64 } from '../schemas/schema.ts'
 
 const rateLimit = Type.Object({
   principal: Type.String(),

@@ -6,7 +6,7 @@
  * its default value". Repeated fields may be absent, which means empty.
  */
 import Type, { type Static } from 'typebox'
-import { Bytes, Empty, mapOf, named, Uint64 } from '../schema.ts'
+import { Bytes, Empty, mapOf, named, Uint64 } from '../schemas/schema.ts'
 
 const label = Type.Object({ key: Type.String(), value: Type.Optional(Type.String()) })
 /** A label; its value may be absent, which differs from the empty string. */

@@ -1,7 +1,7 @@
 /** Documents for operators: frameworks, agents, roles, files, metrics. */
 import Type, { type Static } from 'typebox'
-import { DroppedCall } from '../dropped-calls.ts'
-import { Double, Int32, mapOf, named, Uint32, Uint64 } from '../schema.ts'
+import { DroppedCall } from '../scheduler/dropped-calls.ts'
+import { Double, Int32, mapOf, named, Uint32, Uint64 } from '../schemas/schema.ts'
 import { AgentCapability, AgentInfo, DrainInfo } from './agent.ts'
 import { ExecutorInfo } from './command.ts'
 import { ContainerStatus } from './container.ts'

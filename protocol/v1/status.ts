@@ -1,6 +1,6 @@
 /** Statuses of tasks and operations, and their terminal states. */
 import Type, { type Static } from 'typebox'
-import { Bytes, Double, Int32, named, Uint32, Uint64 } from '../schema.ts'
+import { Bytes, Double, Int32, named, Uint32, Uint64 } from '../schemas/schema.ts'
 import { CheckType } from './command.ts'
 import { ContainerStatus } from './container.ts'
 import { AgentId, ExecutorId, OperationId, TaskId, TimeInfo, Uuid } from './ids.ts'

@@ -1,6 +1,6 @@
 /** Tasks and task groups. */
 import Type, { type Static } from 'typebox'
-import { Bytes, mapOf, named } from '../schema.ts'
+import { Bytes, mapOf, named } from '../schemas/schema.ts'
 import { CheckInfo, CommandInfo, ExecutorInfo, HealthCheck, KillPolicy } from './command.ts'
 import { ContainerInfo, DiscoveryInfo } from './container.ts'
 import { AgentId, DurationInfo, ExecutorId, FrameworkId, TaskId } from './ids.ts'

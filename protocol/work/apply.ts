@@ -1,7 +1,7 @@
 /** The scheduler's call that takes documents (work.ts). */
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { Double, named } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { Double, named } from '../schemas/schema.ts'
 import { identified, Table } from './fields.ts'
 import { Finding } from './reasons.ts'
 

@@ -3,9 +3,9 @@
  * `workCall`. It is not one of the operators' calls (work.ts), so no gateway passes it on.
  */
 import Type from 'typebox'
-import { answered } from '../calls.ts'
-import { validator } from '../family.ts'
-import { Bytes } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { validator } from '../schemas/family.ts'
+import { Bytes } from '../schemas/schema.ts'
 
 export const GetCertificate = answered(
   'GET_CERTIFICATE',

@@ -3,7 +3,7 @@
  * does its problems (problems.ts). The scheduler remembers them for each version of the service, so that a revert can
  * tell whether the older program reads what a newer one has stored.
  */
-import { mapOf, Uint32 } from '../schema.ts'
+import { mapOf, Uint32 } from '../schemas/schema.ts'
 
 /** By the label of the type. */
 export const EntityVersions = mapOf(Uint32)

@@ -1,6 +1,6 @@
 /** What the calls about services and jobs have in common (work.ts). */
 import Type, { type Static } from 'typebox'
-import { Double, mapOf, named, Uint32 } from '../schema.ts'
+import { Double, mapOf, named, Uint32 } from '../schemas/schema.ts'
 
 /** A table as the user wrote it. The scheduler reports its errors. */
 export const Table = Type.Unsafe<Record<string, unknown>>(

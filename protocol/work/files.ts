@@ -6,9 +6,9 @@
  * was sent for, and only tasks of that role get it.
  */
 import Type from 'typebox'
-import { answered } from '../calls.ts'
-import { validator } from '../family.ts'
-import { Bytes, Uint32 } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { validator } from '../schemas/family.ts'
+import { Bytes, Uint32 } from '../schemas/schema.ts'
 import { identified, name } from './fields.ts'
 
 export const SENT_FILE_BYTES_MAX = 64 * 1024 * 1024

@@ -6,9 +6,9 @@
  * A change whose answer is lost may be sent again if it has a `request_id`: it takes effect once,
  * and gets the same answer.
  */
-import { type AnyOf, validator } from '../family.ts'
-import { GetScheduler } from '../scheduler-identity.ts'
+import { type AnyOf, validator } from '../schemas/family.ts'
 import { ApplyWork } from './apply.ts'
+import { GetScheduler } from './identity.ts'
 import { workJobCalls } from './jobs.ts'
 import { LeaseLogin } from './logins.ts'
 import { GetQueue } from './queue.ts'

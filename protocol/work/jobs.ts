@@ -1,9 +1,9 @@
 /** The scheduler's calls about jobs (work.ts). */
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { member } from '../family.ts'
-import { list } from '../paging.ts'
-import { Double, mapOf, named, Uint32 } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { list } from '../schemas/paging.ts'
+import { Double, mapOf, named, Uint32 } from '../schemas/schema.ts'
 import { former_defaults, identified, name, Table } from './fields.ts'
 import { GetFile, SendFile } from './files.ts'
 import { failureFields, reasons } from './reasons.ts'

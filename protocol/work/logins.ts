@@ -1,7 +1,7 @@
 /** Logins with which programs outside the cluster reach the actors of a role, or are a framework (docs/develop/task-logins.md). */
 import Type from 'typebox'
-import { answered } from '../calls.ts'
-import { loginKinds } from '../task-logins.ts'
+import { loginKinds } from '../access/task-logins.ts'
+import { answered } from '../schemas/calls.ts'
 import { name } from './fields.ts'
 
 /** A login ends this long after the last call for it, ms. */

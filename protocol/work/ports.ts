@@ -1,7 +1,7 @@
 /** The scheduler's list of where instances listen (work.ts). */
 import Type, { type Static } from 'typebox'
-import { list } from '../paging.ts'
-import { named, Uint32 } from '../schema.ts'
+import { list } from '../schemas/paging.ts'
+import { named, Uint32 } from '../schemas/schema.ts'
 import { WorkTask } from './fields.ts'
 
 const instancePort = Type.Object({

@@ -4,7 +4,7 @@
  *
  * A report contains only numbers and labels, so a task cannot put its own text in front of an operator.
  */
-import { mapOf, Uint32 } from '../schema.ts'
+import { mapOf, Uint32 } from '../schemas/schema.ts'
 
 /** How the numbers of several nodes combine. `max` is for percentages, and `sum` for numbers of things. */
 export const nodeProblems = {

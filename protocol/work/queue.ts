@@ -1,7 +1,7 @@
 /** The scheduler's call about waiting work (work.ts). */
 import Type, { type Static } from 'typebox'
-import { list } from '../paging.ts'
-import { Double, named, Uint32 } from '../schema.ts'
+import { list } from '../schemas/paging.ts'
+import { Double, named, Uint32 } from '../schemas/schema.ts'
 import { reasons } from './reasons.ts'
 
 const queueEntry = Type.Object({

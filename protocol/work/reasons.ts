@@ -4,7 +4,7 @@
  * know.
  */
 import Type, { type Static } from 'typebox'
-import { named, Uint32 } from '../schema.ts'
+import { named, Uint32 } from '../schemas/schema.ts'
 
 /** Each code, with what it means. The names in braces are its fields. */
 export const reasonCodes = {

@@ -3,9 +3,9 @@
  * back unless the caller commits the restore.
  */
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { member } from '../family.ts'
-import { named, Uint32 } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { named, Uint32 } from '../schemas/schema.ts'
 import { identified, name } from './fields.ts'
 import { homeIds, ReplacedData } from './services.ts'
 

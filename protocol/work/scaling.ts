@@ -1,7 +1,7 @@
 /** Events about services that scale by demand. They are published on `workEvent` (subjects.ts). */
 import Type from 'typebox'
-import { type AnyOf, member, validator } from '../family.ts'
-import { Uint32 } from '../schema.ts'
+import { type AnyOf, member, validator } from '../schemas/family.ts'
+import { Uint32 } from '../schemas/schema.ts'
 
 const ServiceScaled = member('SERVICE_SCALED', 'The demand has changed the count of a service.', {
   service_scaled: Type.Object({ service: Type.String(), from: Uint32, to: Uint32 }),

@@ -3,9 +3,9 @@
  * service (work-names.ts). No call returns a value.
  */
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { list } from '../paging.ts'
-import { Bytes, Double, named, Uint32 } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { list } from '../schemas/paging.ts'
+import { Bytes, Double, named, Uint32 } from '../schemas/schema.ts'
 import { author } from './apply.ts'
 import { identified, name } from './fields.ts'
 

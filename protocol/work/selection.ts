@@ -1,7 +1,7 @@
 /** The fields with which a call asks for only some of the services or jobs. */
 
 import Type, { type Static } from 'typebox'
-import { Uint32 } from '../schema.ts'
+import { Uint32 } from '../schemas/schema.ts'
 
 const selection = Type.Object({
   /** Only those whose name or description contains this text, ignoring case. */

@@ -1,11 +1,17 @@
 /** The scheduler's calls about services (work.ts). */
 
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { member } from '../family.ts'
-import { list } from '../paging.ts'
-import { PROXY_ADDRESSES_MAX, Route, ShadowedRoute, UNSERVED_MAX, UnservedPort } from '../routes.ts'
-import { Double, mapOf, named, Uint32 } from '../schema.ts'
+import {
+  PROXY_ADDRESSES_MAX,
+  Route,
+  ShadowedRoute,
+  UNSERVED_MAX,
+  UnservedPort,
+} from '../network/routes.ts'
+import { answered } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { list } from '../schemas/paging.ts'
+import { Double, mapOf, named, Uint32 } from '../schemas/schema.ts'
 import { NetworkPolicy } from '../v1/network-policy.ts'
 import { Digest } from '../v1/resources.ts'
 import { author } from './apply.ts'

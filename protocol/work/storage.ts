@@ -4,9 +4,9 @@
  */
 
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { list } from '../paging.ts'
-import { Double, named } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { list } from '../schemas/paging.ts'
+import { Double, named } from '../schemas/schema.ts'
 import type { Volume } from '../v1/resources.ts'
 import { identified, name } from './fields.ts'
 

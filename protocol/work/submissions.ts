@@ -8,9 +8,9 @@
  * is gone. The owner learns of its end from GET_OWNED_RUNS, stores the result, and then releases it.
  */
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { member } from '../family.ts'
-import { Double, mapOf, named } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { member } from '../schemas/family.ts'
+import { Double, mapOf, named } from '../schemas/schema.ts'
 import { WorkChange } from './apply.ts'
 import { identified, name, Table } from './fields.ts'
 import { dependencies, RunOwner, RunState, runStates, waitMs } from './jobs.ts'

@@ -4,10 +4,10 @@
  * such volumes refuses the task, instead of starting it without its files.
  */
 import Type, { type Static } from 'typebox'
-import { pack, unpack } from '../codec.ts'
-import { checker } from '../message.ts'
+import { pack, unpack } from '../encoding/codec.ts'
 import { err, ok, type Result } from '../result.ts'
-import { Bytes } from '../schema.ts'
+import { checker } from '../schemas/message.ts'
+import { Bytes } from '../schemas/schema.ts'
 import type { Volume } from '../v1/resources.ts'
 
 /** For all files of one service or job. */

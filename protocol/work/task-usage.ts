@@ -1,6 +1,6 @@
 /** What the ended tasks of a run used, beside what they asked for. */
 import Type from 'typebox'
-import { Double, Uint32, Uint64 } from '../schema.ts'
+import { Double, Uint32, Uint64 } from '../schemas/schema.ts'
 import { TaskUsage } from '../v1/status.ts'
 
 /** Memory in MB. */

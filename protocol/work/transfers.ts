@@ -3,8 +3,8 @@
  * out. For a file, it exchanges the data with its caller, one piece at a time.
  */
 import Type, { type Static } from 'typebox'
-import { answered } from '../calls.ts'
-import { Bytes, Double, mapOf, named, Uint32, Uint64 } from '../schema.ts'
+import { answered } from '../schemas/calls.ts'
+import { Bytes, Double, mapOf, named, Uint32, Uint64 } from '../schemas/schema.ts'
 import { identified, name } from './fields.ts'
 
 /** The scheduler gives up a save or a restore whose caller is silent for this long. */

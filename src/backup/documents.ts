@@ -2,7 +2,7 @@
  * The documents of services in a backup, and their files. They are in the scheduler's stored records, which every later
  * release must be able to read (docs/internals/formats.md).
  */
-import { unpack } from '../../protocol/codec.ts'
+import { unpack } from '../../protocol/encoding/codec.ts'
 import { sentFileOf } from '../../protocol/work/files.ts'
 import { qualifyName, roleOfName } from '../../protocol/work/names.ts'
 import type { FileToSend } from '../submit/sending.ts'

@@ -9,9 +9,9 @@
 import { createHash, randomBytes, scryptSync } from 'node:crypto'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import Type, { type Static } from 'typebox'
-import { pack, unpack } from '../../protocol/codec.ts'
-import { checker } from '../../protocol/message.ts'
+import { pack, unpack } from '../../protocol/encoding/codec.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
+import { checker } from '../../protocol/schemas/message.ts'
 import { cipher, decipher, encipher, nonceBytes } from '../base/aes-gcm.ts'
 import { defined } from '../base/defined.ts'
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { RestoreRecord } from '../../protocol/restore.ts'
+import type { RestoreRecord } from '../../protocol/work/backups.ts'
 import { nodeNameOf } from '../../protocol/work/names.ts'
 import { CommandError, codeOf, usage } from '../base/command-error.ts'
 import { decodeText } from '../base/input/file-text.ts'

@@ -1,8 +1,8 @@
 /** The registry of the masters as a part of a backup. */
-import type { Leader } from '../../protocol/leader.ts'
-import { checker } from '../../protocol/message.ts'
+import type { Leader } from '../../protocol/master/leader.ts'
+import { Registry, RestoreRegistry } from '../../protocol/master/registrar.ts'
 import { GetUsage } from '../../protocol/operator/index.ts'
-import { Registry, RestoreRegistry } from '../../protocol/registrar.ts'
+import { checker } from '../../protocol/schemas/message.ts'
 import { GetJob, GetJobs } from '../../protocol/work/index.ts'
 import { CommandError, codeOf, commandError } from '../base/command-error.ts'
 import { counted } from '../base/counted.ts'

@@ -1,5 +1,5 @@
 /** Finds the logs of a cluster, and the replica of each that a backup reads. */
-import { Positions } from '../../protocol/log.ts'
+import { Positions } from '../../protocol/log/index.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { pid } from '../runtime/index.ts'
 import type { Cluster } from './parts.ts'

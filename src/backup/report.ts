@@ -1,5 +1,5 @@
 /** Tells an operator what a backup lacks, and what the scheduler has found after a restore. */
-import type { NewerTask, RestoreRecord } from '../../protocol/restore.ts'
+import type { NewerTask, RestoreRecord } from '../../protocol/work/backups.ts'
 import { counted } from '../base/counted.ts'
 import { renderTable } from '../terminal/listing.ts'
 import { coverageAdvice } from './data/coverage.ts'

@@ -1,5 +1,8 @@
-/** The records of the scheduler of services and jobs as a part of a backup (protocol/restore.ts). */
-import { pack, unpack } from '../../protocol/codec.ts'
+/** The records of the scheduler of services and jobs as a part of a backup (protocol/work/backups.ts). */
+
+import { keyRecord } from '../../protocol/access/secret-keys.ts'
+import { pack, unpack } from '../../protocol/encoding/codec.ts'
+import { FetchVariable } from '../../protocol/state/index.ts'
 import {
   frameworkRecord,
   ReloadRecords,
@@ -7,10 +10,8 @@ import {
   restoreRecord,
   schedulerLeaderId,
   schedulerStateId,
-} from '../../protocol/restore.ts'
-import { GetScheduler } from '../../protocol/scheduler-identity.ts'
-import { keyRecord } from '../../protocol/secret-keys.ts'
-import { FetchVariable } from '../../protocol/state.ts'
+} from '../../protocol/work/backups.ts'
+import { GetScheduler } from '../../protocol/work/identity.ts'
 import { CommandError } from '../base/command-error.ts'
 import { counted } from '../base/counted.ts'
 import { pid } from '../runtime/index.ts'

@@ -1,8 +1,8 @@
-/** The keys to the secrets in the scheduler's records, as a part of a backup (protocol/secret-keys.ts). */
+/** The keys to the secrets in the scheduler's records, as a part of a backup (protocol/access/secret-keys.ts). */
 import Type, { type Static } from 'typebox'
-import { checker } from '../../protocol/message.ts'
-import { Bytes } from '../../protocol/schema.ts'
-import { ExchangeKeys, KEY_BYTES, keyringId } from '../../protocol/secret-keys.ts'
+import { ExchangeKeys, KEY_BYTES, keyringId } from '../../protocol/access/secret-keys.ts'
+import { checker } from '../../protocol/schemas/message.ts'
+import { Bytes } from '../../protocol/schemas/schema.ts'
 import { CommandError } from '../base/command-error.ts'
 import { counted } from '../base/counted.ts'
 import { pid } from '../runtime/index.ts'

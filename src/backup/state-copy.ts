@@ -10,7 +10,7 @@ import {
   FetchVariable,
   NAMES_MAX,
   RESTORING,
-} from '../../protocol/state.ts'
+} from '../../protocol/state/index.ts'
 import { syncToDisk } from '../adapters/storage/whole-file.ts'
 import { CommandError, codeOf, usage } from '../base/command-error.ts'
 import { onStopSignals } from '../base/signals.ts'

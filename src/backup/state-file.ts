@@ -7,7 +7,7 @@
  */
 import { createHash } from 'node:crypto'
 import { fstatSync, readSync } from 'node:fs'
-import { VALUE_BYTES_MAX } from '../../protocol/state.ts'
+import { VALUE_BYTES_MAX } from '../../protocol/state/index.ts'
 import { usage } from '../base/command-error.ts'
 
 const formatVersion = 1

@@ -1,6 +1,6 @@
 /** Reads all variables of a running state: as of one moment, or from the best replica that is left. */
-import type { Reply } from '../../protocol/message.ts'
-import { RESTORING, SnapshotVariables } from '../../protocol/state.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
+import { RESTORING, SnapshotVariables } from '../../protocol/state/index.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import { poll, realTime } from '../base/time.ts'
 import type { Reach } from '../cluster/service-actors.ts'

@@ -1,12 +1,12 @@
 /** Reads and replaces all variables of a state. Their values are opaque. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { CatchUp, Positions } from '../../protocol/log.ts'
+import { CatchUp, Positions } from '../../protocol/log/index.ts'
 import {
   ExpungeVariable,
   FetchVariable,
   LEASE_PREFIX,
   StoreVariable,
-} from '../../protocol/state.ts'
+} from '../../protocol/state/index.ts'
 import {
   applySplice,
   bytesOf,
@@ -14,7 +14,7 @@ import {
   recordsOf,
   type Single,
   type Stored,
-} from '../../protocol/state-records.ts'
+} from '../../protocol/state/records.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import type { Ask } from '../framework/asking.ts'
 import { readRange } from '../framework/log-reading.ts'

@@ -1,5 +1,5 @@
-/** The client's side of paging (protocol/paging.ts). */
-import { joinPages } from '../../protocol/paging.ts'
+/** The client's side of paging (protocol/schemas/paging.ts). */
+import { joinPages } from '../../protocol/schemas/paging.ts'
 
 /** Requested number of entries in one page; the server may send fewer. */
 const PAGE_SIZE = 10_000

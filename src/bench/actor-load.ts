@@ -1,6 +1,6 @@
 /** Actors that create load for the benchmark of the runtime, and those that receive it. */
 import Type from 'typebox'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { type ChildSpec, type Context, child, type Pid, pid, table } from '../runtime/index.ts'
 
 const body = Type.Object({ data: Type.Unknown() })

@@ -1,7 +1,7 @@
 /** What frameworks have done on a benchmark's cluster, by the metrics of its master. */
-import { decode, encode } from '../../protocol/codec.ts'
-import type { Reply } from '../../protocol/message.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import type { GetMetrics } from '../../protocol/operator/index.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import { defaultCluster, subjects } from '../../protocol/subjects.ts'
 import { terminalTaskStates } from '../../protocol/v1/status.ts'
 import { readList } from '../base/paging.ts'

@@ -9,7 +9,7 @@ import {
   type CompactOffers,
   OfferCache,
   shortenIds,
-} from '../../protocol/compact-offers.ts'
+} from '../../protocol/scheduler/compact-offers.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Offer, OfferOperation } from '../../protocol/v1/offer.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'

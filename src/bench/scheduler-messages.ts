@@ -1,13 +1,13 @@
 /** Reads the messages between a master and the user's frameworks, which a benchmark overhears. */
-import { decode } from '../../protocol/codec.ts'
-import { serialIn } from '../../protocol/compact-offers.ts'
+import { decode } from '../../protocol/encoding/codec.ts'
+import { serialIn } from '../../protocol/scheduler/compact-offers.ts'
 import {
   type Call,
   type Event,
   type EventOf,
   validateCall,
   validateEvent,
-} from '../../protocol/scheduler.ts'
+} from '../../protocol/scheduler/index.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 
 /** Undefined if it is malformed. With `types`, it saves decoding most messages of other types. */

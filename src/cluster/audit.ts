@@ -1,6 +1,11 @@
 /** Reads the audit records of a cluster, and reports the changes that no master or agent sees. */
-import { type AuditQuery, type AuditRecord, GetAudit, ReportAudit } from '../../protocol/audit.ts'
-import type { Reply } from '../../protocol/message.ts'
+import {
+  type AuditQuery,
+  type AuditRecord,
+  GetAudit,
+  ReportAudit,
+} from '../../protocol/access/audit.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import { codeOf, commandError } from '../base/command-error.ts'
 import { type AuditEntry, bounded, fitting } from '../security/audit/records.ts'
 import { type ClusterClient, type ConnectionOptions, withCluster } from './connection.ts'

@@ -4,10 +4,10 @@
  */
 import { accessSync, constants, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { withUnixUser } from '../../protocol/audit.ts'
+import { withUnixUser } from '../../protocol/access/audit.ts'
 import { advice } from '../../protocol/errors.ts'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import { isList } from '../../protocol/operator/index.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
 import { clusterNameProblem, type Subjects, subjects } from '../../protocol/subjects.ts'
 import { addressProblem, splitAddresses } from '../adapters/nats/address.ts'
 import type { BrokerSearchOptions } from '../adapters/nats/broker-search.ts'

@@ -2,7 +2,7 @@
  * Containers that operators started on agents, by their names. `backup.helper` is nested in
  * `backup`.
  */
-import { containerIdOf } from '../../protocol/container-names.ts'
+import { containerIdOf } from '../../protocol/agent/container-names.ts'
 import { WaitContainer } from '../../protocol/operator/containers.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import { commandError, usage } from '../base/command-error.ts'

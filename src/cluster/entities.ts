@@ -2,14 +2,18 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import {
+  type AwaitedPromise,
+  type EntityHistory,
+  FindSent,
+} from '../../protocol/entities/history.ts'
+import {
   DescribeHost,
   type EntityAddress,
   type EntityPage,
   type noticeKinds,
   type Stuck,
-} from '../../protocol/entities.ts'
-import { type AwaitedPromise, type EntityHistory, FindSent } from '../../protocol/entity-history.ts'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
+} from '../../protocol/entities/index.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import { bundle, importFile } from '../bundled.ts'
 import { installedFile } from '../installed.ts'

@@ -2,9 +2,9 @@
 
 import { randomUUID } from 'node:crypto'
 import { PassThrough } from 'node:stream'
-import type { Payload, Reply } from '../../protocol/message.ts'
+import { OpenSession, WriteSession, writeSessionBytesMax } from '../../protocol/agent/sessions.ts'
 import { GetAgentHealth } from '../../protocol/operator/index.ts'
-import { OpenSession, WriteSession, writeSessionBytesMax } from '../../protocol/sessions.ts'
+import type { Payload, Reply } from '../../protocol/schemas/message.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import type { Task } from '../../protocol/v1/task.ts'
 import { CommandError } from '../base/command-error.ts'

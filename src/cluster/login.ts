@@ -1,8 +1,8 @@
 /** What the command can tell about its own login, without asking the cluster. */
 
 import { existsSync, readFileSync } from 'node:fs'
-import { taskOfPrincipal } from '../../protocol/task-logins.ts'
-import { loginTags } from '../../protocol/teams.ts'
+import { taskOfPrincipal } from '../../protocol/access/task-logins.ts'
+import { loginTags } from '../../protocol/access/teams.ts'
 import { claimsOf, isIssued, tagsOf } from '../security/broker/tokens.ts'
 import { type ConnectionOptions, credentialsFileOf } from './connection.ts'
 

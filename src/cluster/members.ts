@@ -1,7 +1,7 @@
 /** The members of the cluster's logs, and how an operator changes them. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Details } from '../../protocol/errors.ts'
-import { ChangeMembers, type Ensemble } from '../../protocol/log.ts'
+import { ChangeMembers, type Ensemble } from '../../protocol/log/index.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { Ask } from '../framework/asking.ts'
 import { latestEnsembles } from '../health/ensembles.ts'

@@ -1,5 +1,5 @@
 /** The nodes of a cluster, as they announce themselves, and requests to their actors. */
-import { encode } from '../../protocol/codec.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import type { Details } from '../../protocol/errors.ts'
 import { type ActorsQuery, type NodeInfo, nodeServiceName } from '../../protocol/node.ts'
 import { systemPorts } from '../adapters/index.ts'

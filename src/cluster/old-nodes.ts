@@ -1,5 +1,5 @@
 /** Finds the nodes that are too old to run beside this release. Only nodes that run count, never records. */
-import type { Leader } from '../../protocol/leader.ts'
+import type { Leader } from '../../protocol/master/leader.ts'
 import type { NodeInfo } from '../../protocol/node.ts'
 import { GetAgents, GetMaster } from '../../protocol/operator/index.ts'
 import type { MasterInfo } from '../../protocol/v1/agent.ts'

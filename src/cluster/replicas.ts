@@ -1,5 +1,5 @@
 /** The replicas of a log, also those that do not answer. */
-import { Canvass, Positions, type Status } from '../../protocol/log.ts'
+import { Canvass, Positions, type Status } from '../../protocol/log/index.ts'
 import type { ReplicaView } from '../../protocol/operator/index.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { Ask } from '../framework/asking.ts'

@@ -6,9 +6,9 @@
  * The time limit is for silence: a change may take longer while the scheduler is storing it.
  */
 
-import { isObject } from '../../protocol/is-object.ts'
-import type { Reply } from '../../protocol/message.ts'
-import type { GetScheduler } from '../../protocol/scheduler-identity.ts'
+import { isObject } from '../../protocol/schemas/is-object.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
+import type { GetScheduler } from '../../protocol/work/identity.ts'
 import { sleep } from '../base/time.ts'
 import type { Clock, Random } from '../runtime/ports.ts'
 

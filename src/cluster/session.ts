@@ -1,13 +1,13 @@
-/** The client's side of a session (protocol/sessions.ts), over any transport. */
+/** The client's side of a session (protocol/agent/sessions.ts), over any transport. */
 
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import {
   ReadSession,
   readSessionWaitMsMax,
   WriteSession,
   writeSessionBytesMax,
-} from '../../protocol/sessions.ts'
+} from '../../protocol/agent/sessions.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 
 /** Sends a call to the agent of the session. */

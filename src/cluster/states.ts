@@ -1,8 +1,13 @@
 /** Finds a state among the nodes, and sends it requests. */
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
 import type { NodeInfo } from '../../protocol/node.ts'
-import { ExpungeVariable, ListVariables, LocateState, StoreVariable } from '../../protocol/state.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
+import {
+  ExpungeVariable,
+  ListVariables,
+  LocateState,
+  StoreVariable,
+} from '../../protocol/state/index.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import type { Ask } from '../framework/asking.ts'
 import { pid } from '../runtime/index.ts'

@@ -1,7 +1,7 @@
 /** Lists the master's tasks, and finds the one that a user names. */
 
+import { workloadLabel } from '../../protocol/master/usage.ts'
 import { GetTasks, type MasterTasks } from '../../protocol/operator/index.ts'
-import { workloadLabel } from '../../protocol/usage.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import type { Task } from '../../protocol/v1/task.ts'

@@ -1,6 +1,6 @@
 /** Whether the scheduler answers a command, its services and jobs, and the agents on which it cannot see them. */
-import type { Message, Reply } from '../../protocol/message.ts'
-import { isList } from '../../protocol/paging.ts'
+import type { Message, Reply } from '../../protocol/schemas/message.ts'
+import { isList } from '../../protocol/schemas/paging.ts'
 import { expectsScheduler } from '../../protocol/work/framework.ts'
 import {
   type FailingHost,

@@ -1,7 +1,7 @@
 /** Requests to actors from a separate program, which joins the cluster as a node with a single actor. */
 import Type from 'typebox'
-import { encode } from '../../protocol/codec.ts'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
 import { splitAddresses } from '../adapters/nats/address.ts'
 import { type Actors, Asker, type Target } from '../runtime/asking.ts'
 import {

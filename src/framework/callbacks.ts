@@ -1,5 +1,5 @@
 /** The interface between a scheduler and the author of a framework. */
-import type { DroppedCall } from '../../protocol/dropped-calls.ts'
+import type { DroppedCall } from '../../protocol/scheduler/dropped-calls.ts'
 import type { MasterInfo } from '../../protocol/v1/agent.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { InverseOffer, Offer } from '../../protocol/v1/offer.ts'

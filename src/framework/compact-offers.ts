@@ -1,6 +1,10 @@
 /** Turns compact offers into whole ones, so that the author of a framework never sees the difference. */
-import { type AgentPart, type AllocationPart, OfferCache } from '../../protocol/compact-offers.ts'
-import type { EventOf } from '../../protocol/scheduler.ts'
+import {
+  type AgentPart,
+  type AllocationPart,
+  OfferCache,
+} from '../../protocol/scheduler/compact-offers.ts'
+import type { EventOf } from '../../protocol/scheduler/index.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { Resource } from '../../protocol/v1/resources.ts'
 

@@ -1,5 +1,5 @@
 /** The SDK's defaults, with which tasks outlive restarts. On the wire, an absent field means what it does in Mesos. */
-import { frameworkVariables } from '../../protocol/task-logins.ts'
+import { frameworkVariables } from '../../protocol/access/task-logins.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { SchedulerOptions } from './callbacks.ts'
 

@@ -3,10 +3,10 @@
  * sent in order. They have no answers: callbacks report the results.
  */
 
-import { decode } from '../../protocol/codec.ts'
-import { shortenIds } from '../../protocol/compact-offers.ts'
+import { decode } from '../../protocol/encoding/codec.ts'
 import type { ErrorReply } from '../../protocol/errors.ts'
-import type { Call, CallOf, RequestReply } from '../../protocol/scheduler.ts'
+import { shortenIds } from '../../protocol/scheduler/compact-offers.ts'
+import type { Call, CallOf, RequestReply } from '../../protocol/scheduler/index.ts'
 import { seriesEncoder } from '../../protocol/series/index.ts'
 import { excessText } from '../../protocol/sizes.ts'
 import type { KillPolicy } from '../../protocol/v1/command.ts'

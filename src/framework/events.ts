@@ -1,8 +1,8 @@
 /** Passes the master's events on to the callbacks of a framework. */
 
-import type { DroppedCall } from '../../protocol/dropped-calls.ts'
 import { advice } from '../../protocol/errors.ts'
-import type { AnyEvent } from '../../protocol/scheduler.ts'
+import type { DroppedCall } from '../../protocol/scheduler/dropped-calls.ts'
+import type { AnyEvent } from '../../protocol/scheduler/index.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { defined } from '../base/defined.ts'
 import type { Context } from '../runtime/index.ts'

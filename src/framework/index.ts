@@ -1,5 +1,5 @@
 /** The SDK for framework authors. Guide: docs/develop/frameworks.md. */
-export type { DroppedCall } from '../../protocol/dropped-calls.ts'
+export type { DroppedCall } from '../../protocol/scheduler/dropped-calls.ts'
 export type { AgentChoice } from './agent-choice.ts'
 export { type ActorsClient, type ActorsConnectOptions, connectActors } from './asking.ts'
 export type { TaskUpdate } from './callbacks.ts'

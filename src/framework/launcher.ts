@@ -2,10 +2,11 @@
  * Sends the ACCEPT calls of a driver, and records their tasks. One wrong task would make the master
  * drop the whole call, so such tasks are taken out first, and get their final status from here.
  */
-import { executorOf, type Launch } from '../../protocol/launches.ts'
-import { type Call, validateCall } from '../../protocol/scheduler.ts'
+
+import { type Call, validateCall } from '../../protocol/scheduler/index.ts'
+import { executorOf, type Launch } from '../../protocol/scheduler/launches.ts'
+import { usesVolume } from '../../protocol/scheduler/task-volumes.ts'
 import { excessText } from '../../protocol/sizes.ts'
-import { usesVolume } from '../../protocol/task-volumes.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import type { Context } from '../runtime/index.ts'
 import type { KnownTasks } from './known-tasks.ts'

@@ -1,6 +1,6 @@
 /** Keeps a login that the scheduler leases to the program's own. */
 
-import type { Reply } from '../../protocol/message.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { type LeaseLogin, leaseMs } from '../../protocol/work/logins.ts'
 import { retry } from '../base/time.ts'

@@ -1,6 +1,6 @@
 /** A node in this process that keeps a state in a folder. Its network is in memory, so it needs no broker and opens no port. */
 import { resolve } from 'node:path'
-import { ListVariables } from '../../protocol/state.ts'
+import { ListVariables } from '../../protocol/state/index.ts'
 import { type SystemPortsOptions, systemClock, systemPorts } from '../adapters/index.ts'
 import { memoryBroker } from '../adapters/memory/memory-broker.ts'
 import { Asker } from '../runtime/asking.ts'

@@ -1,7 +1,7 @@
 /** How programs and actors read a range of a replicated log. See `Read` for the contract. */
 import { errors } from '../../protocol/errors.ts'
-import { isUnbroken, Positions, Read, truncatedRead } from '../../protocol/log.ts'
-import type { Payload, Reply } from '../../protocol/message.ts'
+import { isUnbroken, Positions, Read, truncatedRead } from '../../protocol/log/index.ts'
+import type { Payload, Reply } from '../../protocol/schemas/message.ts'
 import { invariant } from '../base/invariant.ts'
 import { CallError, type Context, type Outcome, type Pid } from '../runtime/index.ts'
 import type { Ask } from './asking.ts'

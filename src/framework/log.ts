@@ -1,5 +1,5 @@
 /** A replicated log, for programs. Guide: docs/develop/log.md. */
-import { Append, CatchUp, Elect, Positions, Resign, Truncate } from '../../protocol/log.ts'
+import { Append, CatchUp, Elect, Positions, Resign, Truncate } from '../../protocol/log/index.ts'
 import { pid } from '../runtime/index.ts'
 import { connectAsker } from './asking.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'

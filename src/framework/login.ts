@@ -1,8 +1,9 @@
 /** What the login of a framework decides: its id, its principal, and in a task also its role. */
+
+import { frameworkVariables, taskOfPrincipal } from '../../protocol/access/task-logins.ts'
+import { loginTags } from '../../protocol/access/teams.ts'
+import { ownerLabel } from '../../protocol/master/usage.ts'
 import { subjects } from '../../protocol/subjects.ts'
-import { frameworkVariables, taskOfPrincipal } from '../../protocol/task-logins.ts'
-import { loginTags } from '../../protocol/teams.ts'
-import { ownerLabel } from '../../protocol/usage.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import { readUserToken, tokenIn, type UserToken } from '../adapters/nats/user-token.ts'
 import { CallError, type Ports } from '../runtime/index.ts'

@@ -1,5 +1,5 @@
 /** Operator API calls over any transport: returns whole lists, and refusals as errors. */
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { advice, type Details, type ErrorReply } from '../../protocol/errors.ts'
 import { readList } from '../base/paging.ts'
 

@@ -1,5 +1,5 @@
 /** The operator API, for programs. Guide: docs/develop/operator-api.md; calls: protocol/operator/index.ts. */
-import type { Reply } from '../../protocol/message.ts'
+
 import {
   type AgentCall,
   agentCalls,
@@ -7,6 +7,7 @@ import {
   type MasterCall,
   masterCalls,
 } from '../../protocol/operator/index.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { connectAsker } from './asking.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'

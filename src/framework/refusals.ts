@@ -1,9 +1,14 @@
 /** Finds the launches of an ACCEPT that cannot be sent: wrong ones, and those that do not fit into a message. */
 
-import { decode, encode } from '../../protocol/codec.ts'
-import { isObject } from '../../protocol/is-object.ts'
-import { fieldOf, type Launch, launchesIn, launchProblem } from '../../protocol/launches.ts'
-import type { CallOf } from '../../protocol/scheduler.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
+import type { CallOf } from '../../protocol/scheduler/index.ts'
+import {
+  fieldOf,
+  type Launch,
+  launchesIn,
+  launchProblem,
+} from '../../protocol/scheduler/launches.ts'
+import { isObject } from '../../protocol/schemas/is-object.ts'
 import { clipped } from '../../protocol/sizes.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import { inputProblem } from './executor/values.ts'

@@ -11,7 +11,7 @@
  * gets a TASK_LOST that is not final.
  */
 import { LRUCache } from 'lru-cache'
-import { volumeLabel } from '../../protocol/task-volumes.ts'
+import { volumeLabel } from '../../protocol/scheduler/task-volumes.ts'
 import { isTerminal, type TaskState, type TaskStatus } from '../../protocol/v1/status.ts'
 import { hex } from '../base/uuid.ts'
 

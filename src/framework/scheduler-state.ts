@@ -1,6 +1,6 @@
 /** The state that the parts of a scheduler share. */
 
-import type { AnyEvent } from '../../protocol/scheduler.ts'
+import type { AnyEvent } from '../../protocol/scheduler/index.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { SchedulerOptions } from './callbacks.ts'
 import type { WholeOffers } from './compact-offers.ts'

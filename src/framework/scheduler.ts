@@ -7,13 +7,13 @@
  */
 
 import { assign, setup } from 'xstate'
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
+import { schemaReader } from '../../protocol/encoding/schema-reader.ts'
 import { advice, type ErrorReply } from '../../protocol/errors.ts'
-import { validator } from '../../protocol/family.ts'
 import { ok, type Result } from '../../protocol/result.ts'
-import type { AnyEvent, Call, SubscribeReply } from '../../protocol/scheduler.ts'
-import { allSchedulerEvents } from '../../protocol/scheduler.ts'
-import { schemaReader } from '../../protocol/schema-reader.ts'
+import type { AnyEvent, Call, SubscribeReply } from '../../protocol/scheduler/index.ts'
+import { allSchedulerEvents } from '../../protocol/scheduler/index.ts'
+import { validator } from '../../protocol/schemas/family.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { backoff } from '../base/time.ts'

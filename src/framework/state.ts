@@ -5,7 +5,7 @@ import {
   ListVariables,
   StoreVariable,
   type Variable,
-} from '../../protocol/state.ts'
+} from '../../protocol/state/index.ts'
 import { pid } from '../runtime/index.ts'
 import { connectAsker } from './asking.ts'
 import { type ClusterOptions, clusterOf } from './connect.ts'

@@ -1,18 +1,18 @@
 /**
- * Reads the output and the files of a framework's tasks (protocol/task-files.ts). A call waits
+ * Reads the output and the files of a framework's tasks (protocol/scheduler/task-files.ts). A call waits
  * while the master or the agent restarts, and then goes on where it was.
  */
 import { inspect } from 'node:util'
 import { LRUCache } from 'lru-cache'
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { advice, type ErrorBody, type ErrorReply } from '../../protocol/errors.ts'
-import type { Reply } from '../../protocol/message.ts'
 import type {
   ListTaskFilesCall,
   ReadTaskFileCall,
   TaskFileEntry,
   TaskPlace,
-} from '../../protocol/task-files.ts'
+} from '../../protocol/scheduler/task-files.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import { defined } from '../base/defined.ts'
 import { CallError } from '../runtime/call-error.ts'

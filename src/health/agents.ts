@@ -1,5 +1,5 @@
 /** Problems of agents. Each one covers all agents that have it, because there may be thousands. */
-import { isFull } from '../../protocol/disk-space.ts'
+import { isFull } from '../../protocol/agent/disk-space.ts'
 import type { AgentHealth } from '../../protocol/operator/index.ts'
 import { contentsText, freeingAdvice } from './disk-contents.ts'
 import type { Agents } from './facts.ts'

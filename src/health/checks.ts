@@ -1,5 +1,5 @@
 /** Problems that hosts have found by trying what users depend on. Each covers all hosts that have it. */
-import { checksFreshMs, type FailedCheck } from '../../protocol/host-checks.ts'
+import { checksFreshMs, type FailedCheck } from '../../protocol/hosts/checks.ts'
 import type { Facts } from './facts.ts'
 import { listed, type Problem, problem } from './problems.ts'
 

@@ -1,5 +1,5 @@
 /** What fills the disk of an agent, and how to free each part of it. */
-import type { DiskContents } from '../../protocol/disk-space.ts'
+import type { DiskContents } from '../../protocol/agent/disk-space.ts'
 import type { AgentHealth } from '../../protocol/operator/index.ts'
 import { mebibyte } from '../base/bytes.ts'
 

@@ -1,5 +1,5 @@
 /** Which members a log has, according to replicas that may be behind. */
-import type { Ensemble } from '../../protocol/log.ts'
+import type { Ensemble } from '../../protocol/log/index.ts'
 
 /** What a replica has said. */
 export interface Told {

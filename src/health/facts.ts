@@ -1,5 +1,5 @@
 /** What is known about a cluster's health, and how to ask for it with any login. */
-import type { Message, Reply } from '../../protocol/message.ts'
+
 import {
   type AgedReport,
   type AgentHealth,
@@ -8,6 +8,7 @@ import {
   type OverdueVictim,
   type Verdict,
 } from '../../protocol/operator/index.ts'
+import type { Message, Reply } from '../../protocol/schemas/message.ts'
 import type { ServiceState, UnusedVolume } from '../../protocol/work/index.ts'
 
 /** `none`: the cluster runs without one. `denied`: the login may not ask it. */

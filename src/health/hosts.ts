@@ -1,5 +1,5 @@
 /** Problems of hosts: disks and clocks. */
-import { type DiskSpace, isFull, isNearlyFull } from '../../protocol/disk-space.ts'
+import { type DiskSpace, isFull, isNearlyFull } from '../../protocol/agent/disk-space.ts'
 import { clockToleranceMs } from '../../protocol/operator/index.ts'
 import { mebibyte } from '../base/bytes.ts'
 import { durationText } from '../terminal/times.ts'

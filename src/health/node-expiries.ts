@@ -1,5 +1,5 @@
 /** When the logins and certificates of a cluster's nodes and brokers end. */
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { expiryPrefix, nodeServiceName } from '../../protocol/node.ts'
 import { sleep } from '../base/time.ts'
 import type { Clock, Connection, Expiry } from '../runtime/ports.ts'

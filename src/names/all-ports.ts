@@ -2,8 +2,8 @@
  * Leads the addresses of services with `all_ports` to their containers on this host. Pure. These rules
  * get what those for declared ports (rules.ts) have left.
  */
-import { homeDomain, serviceDomain } from '../../protocol/domains.ts'
-import type { NameTable, NameTask } from '../../protocol/names.ts'
+import { homeDomain, serviceDomain } from '../../protocol/network/domains.ts'
+import type { NameTable, NameTask } from '../../protocol/network/names.ts'
 import { addressIn } from './range.ts'
 import type { Resident } from './residents.ts'
 

@@ -1,6 +1,6 @@
-/** The rules with which a container sees the clients of this host's proxy (protocol/client-addresses.ts). Pure. */
-import { clientAddressPort } from '../../protocol/client-addresses.ts'
-import type { NameEntry } from '../../protocol/names.ts'
+/** The rules with which a container sees the clients of this host's proxy (protocol/network/client-addresses.ts). Pure. */
+import { clientAddressPort } from '../../protocol/network/client-addresses.ts'
+import type { NameEntry } from '../../protocol/network/names.ts'
 import type { Resident } from './residents.ts'
 
 /**

@@ -1,6 +1,6 @@
-/** The digests by which the scheduler and agents compare their tables of names (protocol/names.ts). */
+/** The digests by which the scheduler and agents compare their tables of names (protocol/network/names.ts). */
 import { hash } from 'node:crypto'
-import { keyOfEntry, NAME_BUCKETS, type NameEntry } from '../../protocol/names.ts'
+import { keyOfEntry, NAME_BUCKETS, type NameEntry } from '../../protocol/network/names.ts'
 
 export function digestOf(value: object): bigint {
   return BigInt(`0x${hash('sha256', JSON.stringify(value)).slice(0, 16)}`)

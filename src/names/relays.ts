@@ -5,7 +5,7 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, isIPv4, isIPv6 } from 'node:net'
-import type { NameEntry } from '../../protocol/names.ts'
+import type { NameEntry } from '../../protocol/network/names.ts'
 import { reset } from '../base/reset.ts'
 import type { Translation, Translations } from './rules.ts'
 

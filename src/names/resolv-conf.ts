@@ -1,5 +1,5 @@
 /** Reads the host's resolv.conf(5), and derives tasks' files from the host's files. Pure. */
-import { namesZone } from '../../protocol/domains.ts'
+import { namesZone } from '../../protocol/network/domains.ts'
 
 /** Without any, the C library asks the host itself. */
 export function nameServersIn(text: string): string[] {

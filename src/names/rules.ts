@@ -5,7 +5,7 @@
  * did the first. So open connections outlast any change.
  */
 import { isIP } from 'node:net'
-import type { NameEntry, NameTarget } from '../../protocol/names.ts'
+import type { NameEntry, NameTarget } from '../../protocol/network/names.ts'
 import type { AllPorts } from './all-ports.ts'
 import { clientChains } from './client-addresses.ts'
 import { addressIn, resolverIn } from './range.ts'

@@ -7,8 +7,8 @@ import {
   hostNameOf,
   namesZone,
   serviceDomain,
-} from '../../protocol/domains.ts'
-import type { NameEntry, NameTable } from '../../protocol/names.ts'
+} from '../../protocol/network/domains.ts'
+import type { NameEntry, NameTable } from '../../protocol/network/names.ts'
 import { isLoopback } from './hosts-file.ts'
 import { addressIn } from './range.ts'
 import type { Resident } from './residents.ts'

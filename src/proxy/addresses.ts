@@ -1,8 +1,8 @@
 /** The addresses of a proxy's host. */
 import { BlockList, isIPv4 } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { type Path, pathFor } from '../../protocol/client-addresses.ts'
-import { PROXY_ADDRESSES_MAX, type RouteTarget } from '../../protocol/routes.ts'
+import { type Path, pathFor } from '../../protocol/network/client-addresses.ts'
+import { PROXY_ADDRESSES_MAX, type RouteTarget } from '../../protocol/network/routes.ts'
 
 /** Those from which it may connect to instances on other hosts. */
 export function ownAddresses(): string[] {

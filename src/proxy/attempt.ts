@@ -13,7 +13,7 @@ import {
 } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { RouteTarget } from '../../protocol/routes.ts'
+import type { RouteTarget } from '../../protocol/network/routes.ts'
 import type { Clock, TimerHandle } from '../runtime/ports.ts'
 import type { Batch } from './batch.ts'
 import {

@@ -3,7 +3,7 @@
  * for a time that grows with each failure. So are those that have stopped answering, as with Envoy's
  * outlier detection. Pure, except for its own memory.
  */
-import type { Route, RouteTarget } from '../../protocol/routes.ts'
+import type { Route, RouteTarget } from '../../protocol/network/routes.ts'
 import { backoff } from '../base/time.ts'
 
 const PAUSE_MS = 1000

@@ -5,8 +5,8 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { createSecureContext, type SecureContext } from 'node:tls'
+import type { RouteTls } from '../../protocol/network/routes.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
-import type { RouteTls } from '../../protocol/routes.ts'
 import { decodeText } from '../base/input/file-text.ts'
 
 export interface Certificate extends NonNullable<RouteTls['certificate']> {

@@ -5,7 +5,7 @@
  */
 import { Agent, type ClientRequest } from 'node:http'
 import type { Socket } from 'node:net'
-import type { RouteTarget } from '../../protocol/routes.ts'
+import type { RouteTarget } from '../../protocol/network/routes.ts'
 import type { Clock, TimerHandle } from '../runtime/ports.ts'
 import { maskRepeatedLength } from './repairs.ts'
 import { UploadSocket } from './upload-socket.ts'

@@ -3,7 +3,7 @@
  * and its certificate.
  */
 import { createHash } from 'node:crypto'
-import type { Route, RouteTarget } from '../../protocol/routes.ts'
+import type { Route, RouteTarget } from '../../protocol/network/routes.ts'
 import { compilePattern, type Pattern } from '../base/input/regex.ts'
 import type { Clock } from '../runtime/ports.ts'
 import { Balancer, type PickOptions } from './balancer.ts'

@@ -1,5 +1,5 @@
 /** Finds the route for a request. Pure. */
-import { type Route, splitRoute } from '../../protocol/routes.ts'
+import { type Route, splitRoute } from '../../protocol/network/routes.ts'
 import { escapeBytes, isBelow, normalizedPath } from '../base/input/url-path.ts'
 
 /** The latest routes of all services. */

@@ -3,10 +3,10 @@
  * configuration.
  */
 import Type, { type Static } from 'typebox'
-import { CatchUp, Positions } from '../../protocol/log.ts'
-import { checker } from '../../protocol/message.ts'
-import { Registry } from '../../protocol/registrar.ts'
+import { CatchUp, Positions } from '../../protocol/log/index.ts'
+import { Registry } from '../../protocol/master/registrar.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
+import { checker } from '../../protocol/schemas/message.ts'
 import { parseJsonText } from '../base/input/json-text.ts'
 import type { Ask } from '../framework/asking.ts'
 import { readRange } from '../framework/log-reading.ts'

@@ -4,10 +4,10 @@
  * registrar.
  */
 
-import { type OfferGrant, offerGrantName } from '../../protocol/offer-grants.ts'
-import type { DiskRecord, Registry, UnreachableRecord } from '../../protocol/registrar.ts'
-import type { Policy, StoredAcls, Team } from '../../protocol/teams.ts'
-import type { UsageCursor } from '../../protocol/usage.ts'
+import type { Policy, StoredAcls, Team } from '../../protocol/access/teams.ts'
+import { type OfferGrant, offerGrantName } from '../../protocol/master/offer-grants.ts'
+import type { DiskRecord, Registry, UnreachableRecord } from '../../protocol/master/registrar.ts'
+import type { UsageCursor } from '../../protocol/master/usage.ts'
 import {
   type AgentInfo,
   type DrainInfo,

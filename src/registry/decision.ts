@@ -1,5 +1,5 @@
 /** The effect of an operation on the contents of the registry. */
-import type { RegistryOperation } from '../../protocol/registrar.ts'
+import type { RegistryOperation } from '../../protocol/master/registrar.ts'
 import type { Change, Contents } from './contents.ts'
 
 export type Decision =

@@ -4,7 +4,7 @@
  * its own contents. So each decision is implemented once, and the master's view always matches the
  * durable contents.
  */
-import type { RegistryOperation } from '../../protocol/registrar.ts'
+import type { RegistryOperation } from '../../protocol/master/registrar.ts'
 import { agents } from './agents.ts'
 import { type Contents, commit } from './contents.ts'
 import { changesOf, type Decision } from './decision.ts'

@@ -6,14 +6,14 @@
  */
 
 import Type, { type Static } from 'typebox'
-import { pack, unpack } from '../../protocol/codec.ts'
-import { type Check, checker } from '../../protocol/message.ts'
-import { OfferGrant } from '../../protocol/offer-grants.ts'
-import { DiskRecord, UnreachableRecord } from '../../protocol/registrar.ts'
+import { StoredAcls, Team } from '../../protocol/access/teams.ts'
+import { pack, unpack } from '../../protocol/encoding/codec.ts'
+import { OfferGrant } from '../../protocol/master/offer-grants.ts'
+import { DiskRecord, UnreachableRecord } from '../../protocol/master/registrar.ts'
+import { UsageCursor } from '../../protocol/master/usage.ts'
 import { err, ok, type Result } from '../../protocol/result.ts'
-import { Bytes } from '../../protocol/schema.ts'
-import { StoredAcls, Team } from '../../protocol/teams.ts'
-import { UsageCursor } from '../../protocol/usage.ts'
+import { type Check, checker } from '../../protocol/schemas/message.ts'
+import { Bytes } from '../../protocol/schemas/schema.ts'
 import {
   AgentInfo,
   DrainInfo,

@@ -1,6 +1,6 @@
 /** Decisions about roles: their weights, their quotas, and grants of exclusive offers. */
 import { isDeepStrictEqual } from 'node:util'
-import { offerGrantName } from '../../protocol/offer-grants.ts'
+import { offerGrantName } from '../../protocol/master/offer-grants.ts'
 import type { QuotaConfig } from '../../protocol/v1/index.ts'
 import { put, remove } from './contents.ts'
 import { changed, type Decisions, unchanged } from './decision.ts'

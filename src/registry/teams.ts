@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { type StoredAcls, type Team, teamUids } from '../../protocol/teams.ts'
+import { type StoredAcls, type Team, teamUids } from '../../protocol/access/teams.ts'
 import { aclsId, type Change, type Contents, put, remove } from './contents.ts'
 import { changed, type Decisions, refused, unchanged } from './decision.ts'
 

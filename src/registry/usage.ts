@@ -5,7 +5,7 @@
  * The id of a day is `ORIGIN/DAY`. A registry adds only to the days of its own origin, and a restore
  * brings other origins' days. So a restore can be repeated, and keeps what was counted before it.
  */
-import type { SavedUsageDay, UsageBatch } from '../../protocol/usage.ts'
+import type { SavedUsageDay, UsageBatch } from '../../protocol/master/usage.ts'
 import { addRow, bounded, DAYS_MAX, type Rows, rowsOf, sizeOf } from '../usage/rows.ts'
 import { decodeRows, encodeRows } from '../usage/stored.ts'
 import { type Change, type Contents, isMember, put } from './contents.ts'

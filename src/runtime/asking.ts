@@ -1,6 +1,6 @@
 /** Requests to actors from ordinary code, as promises. One actor sends them. Guide: docs/develop/runtime.md. */
 import { advice, type Details } from '../../protocol/errors.ts'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
 import { child, table } from './actor/behaviour.ts'
 import type { ChildSpec, Context } from './actor/context.ts'
 import { ASK_TIMEOUT_MS } from './actor/effects.ts'

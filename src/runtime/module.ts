@@ -12,7 +12,7 @@
  */
 
 import type { Static, TObject } from 'typebox'
-import { isStandard } from '../../protocol/standard-schema.ts'
+import { isStandard } from '../../protocol/schemas/standard-schema.ts'
 import type { ChildSpec } from './actor/context.ts'
 import type { SupervisorOptions } from './actor/supervisor.ts'
 import type { Vouched } from './node.ts'

@@ -2,7 +2,7 @@
  * Why the health check of a task fails. The executor keeps this in a file beside the sandboxes, so
  * the same logins may read it as the task's output, and no status or record contains it.
  */
-import { isObject } from '../../protocol/is-object.ts'
+import { isObject } from '../../protocol/schemas/is-object.ts'
 import { escapeControls } from '../base/control-characters.ts'
 
 const LINES_MAX = 10

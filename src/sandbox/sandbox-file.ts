@@ -2,8 +2,9 @@
  * Reads a file of a sandbox from its agent. Several parts are requested at once, and the next one
  * when the reader has consumed one. Works over any transport.
  */
-import type { Payload, Reply } from '../../protocol/message.ts'
+
 import { type FollowFile, followFileBytesMax as partBytes } from '../../protocol/operator/index.ts'
+import type { Payload, Reply } from '../../protocol/schemas/message.ts'
 
 /** Sends a FOLLOW_FILE to the agent. */
 export type FollowCall = (

@@ -11,7 +11,7 @@ import { closeSync, fstatSync, lstatSync, openSync, readFileSync, type Stats } f
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parse, TomlError } from 'smol-toml'
-import { isObject } from '../../protocol/is-object.ts'
+import { isObject } from '../../protocol/schemas/is-object.ts'
 import { usage } from '../base/command-error.ts'
 import { decodeText } from '../base/input/file-text.ts'
 import { nearest } from '../base/input/suggestions.ts'

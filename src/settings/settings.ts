@@ -8,7 +8,7 @@
  */
 
 import type { Static, TObject, TProperties, TSchema } from 'typebox'
-import { checker } from '../../protocol/message.ts'
+import { checker } from '../../protocol/schemas/message.ts'
 import { usage } from '../base/command-error.ts'
 import { parseDuration } from '../base/input/duration.ts'
 import { parseAmount } from '../resources/amount.ts'

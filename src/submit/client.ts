@@ -1,5 +1,5 @@
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
-import { isList } from '../../protocol/paging.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
+import { isList } from '../../protocol/schemas/paging.ts'
 import {
   type Consent,
   GetInstances,

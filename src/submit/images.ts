@@ -1,5 +1,5 @@
 /** Looks for newer images of services, and updates the services to them. */
-import { INSPECTION_MS } from '../../protocol/image-inspection.ts'
+import { INSPECTION_MS } from '../../protocol/agent/image-inspection.ts'
 import {
   GetNewestImages,
   type NewestImage,

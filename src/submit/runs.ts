@@ -1,5 +1,5 @@
 /** Submits, watches and retries runs. The command and `connectJobs` both use this, so it prints nothing. */
-import type { Payload } from '../../protocol/message.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import {
   GetRun,
   GetRunTasks,

@@ -1,6 +1,6 @@
 /** The sandboxes of the tasks of services and jobs, whether or not the master remembers them. */
 import { GetAgents, ListFiles } from '../../protocol/operator/index.ts'
-import { GetScheduler } from '../../protocol/scheduler-identity.ts'
+import { GetScheduler } from '../../protocol/work/identity.ts'
 import { type FailureCause, GetRunTasks, type RunState } from '../../protocol/work/index.ts'
 import { CommandError, codeOf } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'

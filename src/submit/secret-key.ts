@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { type KeyReplaced, replaceKeySubject } from '../../protocol/secret-keys.ts'
+import { type KeyReplaced, replaceKeySubject } from '../../protocol/access/secret-keys.ts'
 import { CommandError } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import { ignoreCodes } from '../cluster/refusals.ts'

@@ -1,5 +1,5 @@
 /** Calls about the secrets of the cluster. */
-import type { Reply } from '../../protocol/message.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import {
   GetSecrets,
   RemoveSecret,

@@ -1,5 +1,5 @@
 /** Tells users under which names a service is reached, and on which agents that does not work. */
-import { domainNameOf, hostNameOf } from '../../protocol/domains.ts'
+import { domainNameOf, hostNameOf } from '../../protocol/network/domains.ts'
 import type { AgentState } from '../../protocol/v1/state.ts'
 import { visibleAgents } from '../cluster/agents.ts'
 import type { ClusterClient } from '../cluster/connection.ts'

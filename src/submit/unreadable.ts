@@ -1,6 +1,6 @@
 /** Counts the entities that the nodes of a service cannot read. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ListStuck } from '../../protocol/entities.ts'
+import { ListStuck } from '../../protocol/entities/index.ts'
 import { hostedTypes } from '../cluster/entities.ts'
 import type { Reach } from '../cluster/service-actors.ts'
 import { pid } from '../runtime/index.ts'

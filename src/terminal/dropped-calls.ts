@@ -1,5 +1,5 @@
 /** Describes the calls of a framework that the master has dropped, or has ignored in part. */
-import { summaryOf } from '../../protocol/dropped-calls.ts'
+import { summaryOf } from '../../protocol/scheduler/dropped-calls.ts'
 import type { FrameworkState } from '../../protocol/v1/state.ts'
 import { oneLine } from './plain-text.ts'
 import { age, timeMs } from './times.ts'

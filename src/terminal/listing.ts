@@ -2,7 +2,7 @@
  * Listings: one description of the columns serves the table, the wide table, the names for scripts
  * and, with the original documents, JSON.
  */
-import { toJson } from '../../protocol/json.ts'
+import { toJson } from '../../protocol/encoding/json.ts'
 import { systemClock } from '../adapters/system/system-clock.ts'
 import { nextSignal } from '../base/signals.ts'
 import { withTimeout } from '../base/time.ts'

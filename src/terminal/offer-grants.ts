@@ -1,5 +1,5 @@
 /** Describes grants of exclusive offers. */
-import type { OfferGrant } from '../../protocol/offer-grants.ts'
+import type { OfferGrant } from '../../protocol/master/offer-grants.ts'
 import { oneLine } from './plain-text.ts'
 import { durationText } from './times.ts'
 

@@ -9,14 +9,14 @@
  * await run.fail({ stderr: 'out of paper' })
  */
 import { createHash } from 'node:crypto'
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { errorReply, type Failure, fail } from '../../protocol/errors.ts'
-import { type AnyOf, validator } from '../../protocol/family.ts'
-import type { Payload } from '../../protocol/message.ts'
 import { ok, type Result } from '../../protocol/result.ts'
-import { GetScheduler } from '../../protocol/scheduler-identity.ts'
+import { type AnyOf, validator } from '../../protocol/schemas/family.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { SendFile, sentFileOf } from '../../protocol/work/files.ts'
+import { GetScheduler } from '../../protocol/work/identity.ts'
 import {
   type GetOwnedRuns,
   GetRunTasks,

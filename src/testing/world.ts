@@ -10,7 +10,7 @@
  * const outcome = await probe.ask(pid('counter', 'a'), Increment, { by: 2 })
  * await w.stop()
  */
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
 import {
   type MemoryPorts,
   type MemoryPortsOptions,

@@ -1,6 +1,7 @@
 /** Answers a question about usage from the rows of days. */
+
+import type { UsageRow } from '../../protocol/master/usage.ts'
 import type { UsageGroup, UsageQuery, UsageSum } from '../../protocol/operator/usage.ts'
-import type { UsageRow } from '../../protocol/usage.ts'
 import { type Amounts, addAmounts, dateOf, noAmounts } from './rows.ts'
 import { decodeRows } from './stored.ts'
 

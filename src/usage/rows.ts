@@ -1,5 +1,5 @@
 /** The arithmetic of usage: adds rows up, and keeps their number bounded. */
-import type { UsageRow } from '../../protocol/usage.ts'
+import type { UsageRow } from '../../protocol/master/usage.ts'
 
 export const DAY_MS = 86_400_000
 /** Number of days that are kept: a year, and time to report on it. */

@@ -1,7 +1,7 @@
 /** The rows of a day as bytes. A new leader loads a year of them without decoding any. */
-import { pack, unpack } from '../../protocol/codec.ts'
-import { checker } from '../../protocol/message.ts'
-import { UsageRow } from '../../protocol/usage.ts'
+import { pack, unpack } from '../../protocol/encoding/codec.ts'
+import { UsageRow } from '../../protocol/master/usage.ts'
+import { checker } from '../../protocol/schemas/message.ts'
 
 /** Part of the stored format: add only at the end. */
 const columns = [

@@ -1,4 +1,4 @@
-import { isObject } from '../../protocol/is-object.ts'
+import { isObject } from '../../protocol/schemas/is-object.ts'
 
 /**
  * A value without quotes, which its format reads as a number, a boolean, a date or null. Only the

@@ -1,5 +1,5 @@
 /** The field `login`: what a task may do on the cluster's brokers, within its role. */
-import { loginKinds } from '../../protocol/task-logins.ts'
+import { loginKinds } from '../../protocol/access/task-logins.ts'
 import { list, normalized, oneOf } from './fields.ts'
 
 export type Login = (typeof loginKinds)[number]

@@ -2,7 +2,7 @@
  * Decides which service gets a port, or a host name and path, that several routes claim. The first
  * claim wins, and shadows the later ones. Pure.
  */
-import type { ShadowedRoute } from '../../protocol/routes.ts'
+import type { ShadowedRoute } from '../../protocol/network/routes.ts'
 import {
   claimsOf,
   hostClaim,

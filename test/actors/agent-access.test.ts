@@ -1,5 +1,5 @@
 /** Who may look into the tasks of an agent. */
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { commandTask } from '../support/scripted-master.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,6 +1,6 @@
 /** Containers that operators start on an agent: their calls, their rules, and what survives. */
-import { ShutdownExecutor } from '../../protocol/agent.ts'
-import { decode, encode } from '../../protocol/codec.ts'
+import { ShutdownExecutor } from '../../protocol/agent/index.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import type { ContainerId } from '../../protocol/v1/ids.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { commandTask } from '../support/scripted-master.ts'

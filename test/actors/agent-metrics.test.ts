@@ -1,7 +1,7 @@
 /** The metrics of an agent: Mesos' names, each from the start, and each counts what it says. */
 
-import { ShutdownExecutor } from '../../protocol/agent.ts'
-import { decode, encode } from '../../protocol/codec.ts'
+import { ShutdownExecutor } from '../../protocol/agent/index.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { commandTask } from '../support/scripted-master.ts'
 import { assert, suite } from '../support/suite.ts'

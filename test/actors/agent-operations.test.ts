@@ -1,6 +1,6 @@
 /** What an agent does with operations, and what of it survives. */
-import type { ReregisterAgent, UpdateResources } from '../../protocol/agent.ts'
-import type { Payload } from '../../protocol/message.ts'
+import type { ReregisterAgent, UpdateResources } from '../../protocol/agent/index.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { formatResources, resources } from '../../src/resources/index.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import {

@@ -1,7 +1,7 @@
 /** FOLLOW_FILE on a virtual clock: what the agent answers at once, and what it waits for. */
-import { decode, encode } from '../../protocol/codec.ts'
-import type { Payload, Reply } from '../../protocol/message.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import type { FollowFile } from '../../protocol/operator/index.ts'
+import type { Payload, Reply } from '../../protocol/schemas/message.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { commandTask } from '../support/scripted-master.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,6 +1,6 @@
 /** An agent that lends what is idle, and takes it back. */
-import type { UpdateOversubscribed } from '../../protocol/agent.ts'
-import type { Payload } from '../../protocol/message.ts'
+import type { UpdateOversubscribed } from '../../protocol/agent/index.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { formatResources, resources } from '../../src/resources/index.ts'
 import { AgentLab } from '../support/agent-lab.ts'

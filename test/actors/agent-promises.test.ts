@@ -2,7 +2,7 @@
  * Whatever befalls an agent and its executors, what is promised of every task holds.
  */
 
-import { ShutdownExecutor } from '../../protocol/agent.ts'
+import { ShutdownExecutor } from '../../protocol/agent/index.ts'
 import { isTerminal, type TaskStatus } from '../../protocol/v1/status.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { executorInfo, executorTask } from '../support/executor-program.ts'

@@ -1,7 +1,7 @@
 /** What of an agent's tasks survives its process, and its host. */
 import Value from 'typebox/value'
 import agentModule from '../../actors/agent/index.ts'
-import { ShutdownAgent, ShutdownFramework } from '../../protocol/agent.ts'
+import { ShutdownAgent, ShutdownFramework } from '../../protocol/agent/index.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'

@@ -1,5 +1,5 @@
 /** An agent and the leaders it registers with. */
-import { KillTask, ShutdownAgent, UpdateFrameworkInfo } from '../../protocol/agent.ts'
+import { KillTask, ShutdownAgent, UpdateFrameworkInfo } from '../../protocol/agent/index.ts'
 import type { AgentInfo } from '../../protocol/v1/agent.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import {

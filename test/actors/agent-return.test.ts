@@ -1,5 +1,5 @@
 /** When an agent comes (back) to a leader. */
-import { ShutdownAgent } from '../../protocol/agent.ts'
+import { ShutdownAgent } from '../../protocol/agent/index.ts'
 import { failure } from '../../protocol/errors.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { ExecutorProgram, executorInfo, executorTask } from '../support/executor-program.ts'

@@ -1,5 +1,5 @@
 /** An agent that is stopped in order, and its tasks. See docs/operate/agents.md. */
-import { ShutdownAgent, ShutdownFramework } from '../../protocol/agent.ts'
+import { ShutdownAgent, ShutdownFramework } from '../../protocol/agent/index.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { ExecutorProgram, executorInfo, executorTask } from '../support/executor-program.ts'

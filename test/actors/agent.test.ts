@@ -5,7 +5,7 @@ import {
   RunTasks,
   ShutdownExecutor,
   ShutdownFramework,
-} from '../../protocol/agent.ts'
+} from '../../protocol/agent/index.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { ExecutorProgram, executorInfo, executorTask } from '../support/executor-program.ts'

@@ -20,8 +20,8 @@ import {
   UpdateWeights,
   UpdateWhitelist,
   UseResources,
-} from '../../protocol/allocator.ts'
-import type { Payload } from '../../protocol/message.ts'
+} from '../../protocol/allocator/index.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { child, type Ports, pid } from '../../src/runtime/index.ts'
 import { documents, quotaConfig } from '../support/allocation.ts'
 import { type Probe, type World, world } from '../support/nodes.ts'

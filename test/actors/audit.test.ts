@@ -1,5 +1,5 @@
 /** Audit records, from the calls that leave them to their readers, on a whole cluster in memory. */
-import type { AuditQuery, AuditRecord } from '../../protocol/audit.ts'
+import type { AuditQuery, AuditRecord } from '../../protocol/access/audit.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator/index.ts'
 import { workCalls } from '../../protocol/work/index.ts'
 import * as table from '../support/access-table.ts'

@@ -1,7 +1,7 @@
 /** Compact offers and ranges of ids, between a real master and plain clients or the SDK. */
 import { deepStrictEqual } from 'node:assert'
-import { shortenIds } from '../../protocol/compact-offers.ts'
-import { validateEvent } from '../../protocol/scheduler.ts'
+import { shortenIds } from '../../protocol/scheduler/compact-offers.ts'
+import { validateEvent } from '../../protocol/scheduler/index.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { wholeOffers } from '../../src/framework/compact-offers.ts'
 import { scheduler } from '../../src/framework/index.ts'

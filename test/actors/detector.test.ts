@@ -1,9 +1,9 @@
 /** How a component finds the leading master. */
 import { detector } from '../../actors/detector/index.ts'
-import { encode } from '../../protocol/codec.ts'
-import { Detect, LeaderFound, NoLeader } from '../../protocol/detector.ts'
-import type { Leader } from '../../protocol/leader.ts'
-import type { Payload } from '../../protocol/message.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
+import { Detect, LeaderFound, NoLeader } from '../../protocol/master/detector.ts'
+import type { Leader } from '../../protocol/master/leader.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Pid } from '../../src/runtime/index.ts'
 import { type Probe, type World, world } from '../support/nodes.ts'

@@ -1,8 +1,8 @@
 /** Election on in-memory nodes: who leads, from when on, and until when. */
 import { election } from '../../actors/election/index.ts'
 import { log } from '../../actors/log/index.ts'
-import { Elected } from '../../protocol/election.ts'
-import { ChangeMembers, Elect, PromiseRequest } from '../../protocol/log.ts'
+import { ChangeMembers, Elect, PromiseRequest } from '../../protocol/log/index.ts'
+import { Elected } from '../../protocol/master/election.ts'
 import { child, type Node, pid, supervisor, table } from '../../src/runtime/index.ts'
 import { Crash } from '../support/actors.ts'
 import { type World, world } from '../support/nodes.ts'

@@ -1,7 +1,7 @@
 /** Bursts of requests and large answers wait for their turn. They do not fail, and do not fill the memory. */
 import Type from 'typebox'
 import { entitiesOf, entity } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'

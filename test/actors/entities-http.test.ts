@@ -1,7 +1,7 @@
 import { assign, createMachine, emit, enqueueActions } from 'xstate'
 import { z } from 'zod'
 import { entity, entityHandler } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
 

@@ -1,7 +1,7 @@
 /** `fromJob`: one run for each entry into a state, whatever happens to the entity's node. */
 import { assign, createActor, setup, toPromise } from 'xstate'
 import { entity, fromJob } from '../../actors/entities/index.ts'
-import { DescribeHost } from '../../protocol/entities.ts'
+import { DescribeHost } from '../../protocol/entities/index.ts'
 import { needsAttention } from '../../protocol/work/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'

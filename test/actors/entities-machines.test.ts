@@ -11,8 +11,8 @@ import {
   stopChild,
 } from 'xstate'
 import { entity } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/message.ts'
-import { CommitVariables } from '../../protocol/state.ts'
+import { message } from '../../protocol/schemas/message.ts'
+import { CommitVariables } from '../../protocol/state/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -7,7 +7,7 @@ import * as yup from 'yup'
 import { z } from 'zod'
 import { defaultsOf } from '../../actors/entities/define/schemas/defaults.ts'
 import { entity, entityHandler } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
 

@@ -2,7 +2,7 @@
 import Type from 'typebox'
 import { assign, createMachine } from 'xstate'
 import { entity, entityRef } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
 

@@ -10,7 +10,7 @@ import {
   entityRef,
   openEntities,
 } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { memoryLog } from '../../src/adapters/memory/memory-log.ts'
 import { world } from '../../src/testing/index.ts'
 import { entityWorld } from '../support/entity-world.ts'

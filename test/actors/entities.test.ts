@@ -1,9 +1,9 @@
 /** Entities that are handler tables: requests, keys, messages, limits and moves. */
 import Type from 'typebox'
 import { entities, entitiesOf, entity } from '../../actors/entities/index.ts'
-import { DescribeHost } from '../../protocol/entities.ts'
-import { message } from '../../protocol/message.ts'
-import { ListVariables, RESTORING, StoreVariable } from '../../protocol/state.ts'
+import { DescribeHost } from '../../protocol/entities/index.ts'
+import { message } from '../../protocol/schemas/message.ts'
+import { ListVariables, RESTORING, StoreVariable } from '../../protocol/state/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'
 import { entityWorld } from '../support/entity-world.ts'

@@ -5,7 +5,7 @@ import {
   FrameworkMessage,
   ShutdownExecutor,
   ShutdownFramework,
-} from '../../protocol/agent.ts'
+} from '../../protocol/agent/index.ts'
 import { installedSdks } from '../../src/installed.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { ExecutorProgram, executorInfo, executorTask } from '../support/executor-program.ts'

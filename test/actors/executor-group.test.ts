@@ -1,5 +1,5 @@
 /** Groups of tasks on the default executor. */
-import { ShutdownExecutor } from '../../protocol/agent.ts'
+import { ShutdownExecutor } from '../../protocol/agent/index.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { AgentLab } from '../support/agent-lab.ts'
 import { commandTask } from '../support/scripted-master.ts'

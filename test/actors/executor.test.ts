@@ -4,8 +4,13 @@ import {
   commandExecutor,
   type ExecutorContext,
 } from '../../actors/executor/index.ts'
-import { EndExecutor, EndTask, type ReportStatus, StatusTaken } from '../../protocol/container.ts'
-import type { Payload } from '../../protocol/message.ts'
+import {
+  EndExecutor,
+  EndTask,
+  type ReportStatus,
+  StatusTaken,
+} from '../../protocol/agent/container.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import type { CommandInfo, EnvironmentVariable } from '../../protocol/v1/command.ts'
 import { exitStatusLabel, type TaskState, type TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'

@@ -1,8 +1,8 @@
 import type { TopMessage } from '../../actors/gateway/v1/protobuf/index.ts'
-import { executorCalls } from '../../protocol/executor.ts'
-import type { Message } from '../../protocol/message.ts'
+import { executorCalls } from '../../protocol/agent/executor.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator/index.ts'
-import { AcceptCall, SubscribeCall, schedulerCalls } from '../../protocol/scheduler.ts'
+import { AcceptCall, SubscribeCall, schedulerCalls } from '../../protocol/scheduler/index.ts'
+import type { Message } from '../../protocol/schemas/message.ts'
 import {
   bytesOf,
   type Encoding,

@@ -1,7 +1,7 @@
 /** Work that release 0.9.0 has stored keeps running as it is, although defaults have changed. */
-import { pack, unpack } from '../../protocol/codec.ts'
-import { schedulerStateId } from '../../protocol/restore.ts'
-import { FetchVariable, StoreVariable } from '../../protocol/state.ts'
+import { pack, unpack } from '../../protocol/encoding/codec.ts'
+import { FetchVariable, StoreVariable } from '../../protocol/state/index.ts'
+import { schedulerStateId } from '../../protocol/work/backups.ts'
 import { checkFormerDefaults } from '../../src/host/doctor/former-defaults.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { renderDocuments } from '../../src/submit/exporting.ts'

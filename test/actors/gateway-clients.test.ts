@@ -2,7 +2,7 @@
 
 import { OwnCluster } from '../../actors/gateway/cluster/client.ts'
 import { Mirror } from '../../actors/gateway/mirror/index.ts'
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { gatewayWorld, realAgent } from '../support/gateway-world.ts'
 import { type Document, launch, masterWorld, scalar, task } from '../support/master-world.ts'

@@ -1,8 +1,8 @@
 /** The mirror of a gateway, fed by a master that answers as the test says. */
 import { mirrorFeed } from '../../actors/gateway/mirror/feed.ts'
 import { Mirror } from '../../actors/gateway/mirror/index.ts'
-import { decode, encode } from '../../protocol/codec.ts'
-import type { ClusterEvent } from '../../protocol/events.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
+import type { ClusterEvent } from '../../protocol/master/events.ts'
 import type { MasterState } from '../../protocol/operator/index.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Task, TaskState } from '../../protocol/v1/index.ts'

@@ -1,6 +1,6 @@
 /** Groups of actors, and singletons on top of them. */
 
-import type { Payload } from '../../protocol/message.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import {
   type Context,
   child,

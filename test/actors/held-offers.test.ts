@@ -1,4 +1,4 @@
-import { encode } from '../../protocol/codec.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import { checkOffers } from '../../src/host/doctor/offers.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'

@@ -1,7 +1,7 @@
 /** What the scheduler and the agents let a task do with the login "jobs". */
 
+import { principalOfTask } from '../../protocol/access/task-logins.ts'
 import { subjects } from '../../protocol/subjects.ts'
-import { principalOfTask } from '../../protocol/task-logins.ts'
 import { sandboxPath } from '../../src/sandbox/task.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'

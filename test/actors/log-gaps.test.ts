@@ -1,7 +1,7 @@
 /** A truncation that overtakes a read never hides a gap, whoever reads. */
 import { state } from '../../actors/state/index.ts'
-import { isUnbroken, Positions, Read, Truncate } from '../../protocol/log.ts'
-import { CommitVariables, FetchVariables, ListVariables } from '../../protocol/state.ts'
+import { isUnbroken, Positions, Read, Truncate } from '../../protocol/log/index.ts'
+import { CommitVariables, FetchVariables, ListVariables } from '../../protocol/state/index.ts'
 import { readVariables } from '../../src/backup/variables.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { readRange } from '../../src/framework/log-reading.ts'

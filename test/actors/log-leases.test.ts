@@ -1,5 +1,5 @@
 /** What a restarted replica does about a lease that it has forgotten. The tests speak for the writers. */
-import { Grant, Positions, PromiseRequest, Release } from '../../protocol/log.ts'
+import { Grant, Positions, PromiseRequest, Release } from '../../protocol/log/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { cluster } from '../support/log-cluster.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,6 +1,6 @@
 /** A busy writer gathers appends, and delays the messages that none of them waits for. Nobody may notice that. */
 import type { LogOptions } from '../../actors/log/index.ts'
-import { Read, Resign } from '../../protocol/log.ts'
+import { Read, Resign } from '../../protocol/log/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import {
   append,

@@ -5,7 +5,7 @@ import {
   Positions,
   PromiseRequest,
   ProposeMembers,
-} from '../../protocol/log.ts'
+} from '../../protocol/log/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import {
   append,

@@ -1,6 +1,6 @@
 import { log } from '../../actors/log/index.ts'
 import { recordKey } from '../../actors/log/replica/records.ts'
-import { CatchUp, Initialize, Positions, PromiseRequest, Read } from '../../protocol/log.ts'
+import { CatchUp, Initialize, Positions, PromiseRequest, Read } from '../../protocol/log/index.ts'
 import { stream } from '../../src/adapters/index.ts'
 import type { MemoryStorage } from '../../src/adapters/memory/memory-store.ts'
 import { hasQuorum, logsAmong } from '../../src/backup/replicas.ts'

@@ -8,7 +8,7 @@ import {
   Resign,
   Truncate,
   WriteRequest,
-} from '../../protocol/log.ts'
+} from '../../protocol/log/index.ts'
 import { subjectMatches } from '../../src/adapters/memory/subject-tree.ts'
 import { pid } from '../../src/runtime/index.ts'
 import {

@@ -1,5 +1,5 @@
 /** What frameworks and operators may do. */
-import { encode } from '../../protocol/codec.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import type { FrameworkInfo } from '../../protocol/v1/index.ts'
 import {
   type Document,

@@ -8,9 +8,9 @@ import {
   ShutdownAgent,
   ShutdownFramework,
   UpdateFrameworkInfo,
-} from '../../protocol/agent.ts'
-import { encode } from '../../protocol/codec.ts'
-import { ApplyRegistry } from '../../protocol/registrar.ts'
+} from '../../protocol/agent/index.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
+import { ApplyRegistry } from '../../protocol/master/registrar.ts'
 import type { Task } from '../../protocol/v1/index.ts'
 import { version } from '../../src/version.ts'
 import {

@@ -1,4 +1,4 @@
-import { RegisterAgent } from '../../protocol/agent.ts'
+import { RegisterAgent } from '../../protocol/agent/index.ts'
 import { version } from '../../src/version.ts'
 import { MASTER, masterWorld } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'

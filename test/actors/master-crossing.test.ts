@@ -2,7 +2,7 @@
  * Operators' calls that cross: the second is judged while the first is still being written. Each is answered
  * by what the registry made of it, and the master believes what its successor will read there.
  */
-import { ShutdownAgent } from '../../protocol/agent.ts'
+import { ShutdownAgent } from '../../protocol/agent/index.ts'
 import { type Document, type MasterWorld, masterWorld } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 

@@ -1,5 +1,5 @@
 /** What the ages of agents' disks cost the registry. */
-import { DiskAged } from '../../protocol/agent.ts'
+import { DiskAged } from '../../protocol/agent/index.ts'
 import { MASTER, masterWorld } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 

@@ -1,5 +1,5 @@
 /** Agents that operators take out of service. */
-import { DrainAgent, ShutdownAgent } from '../../protocol/agent.ts'
+import { DrainAgent, ShutdownAgent } from '../../protocol/agent/index.ts'
 import type { Task } from '../../protocol/v1/index.ts'
 import {
   launch,

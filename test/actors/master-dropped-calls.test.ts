@@ -1,6 +1,6 @@
 /** What the author of a framework learns when the master drops a call, or ignores a part of one. */
-import { encode } from '../../protocol/codec.ts'
-import { CallDroppedEvent } from '../../protocol/scheduler.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
+import { CallDroppedEvent } from '../../protocol/scheduler/index.ts'
 import { droppedCallFacts } from '../../src/terminal/dropped-calls.ts'
 import {
   type Document,

@@ -1,5 +1,5 @@
 /** What a framework is told of its executors. */
-import { ExitedExecutor, RunTasks } from '../../protocol/agent.ts'
+import { ExitedExecutor, RunTasks } from '../../protocol/agent/index.ts'
 import {
   type Document,
   launch,

@@ -1,6 +1,6 @@
 /** Frameworks as a master sees them. */
-import { ShutdownFramework } from '../../protocol/agent.ts'
-import { encode } from '../../protocol/codec.ts'
+import { ShutdownFramework } from '../../protocol/agent/index.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import { gatewayWorld } from '../support/gateway-world.ts'
 import { launch, type MasterWorld, masterWorld, task } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'

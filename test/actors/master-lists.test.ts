@@ -1,7 +1,7 @@
-/** Operators read long lists page by page. Rules: protocol/paging.ts. */
-import { decode, encode } from '../../protocol/codec.ts'
+/** Operators read long lists page by page. Rules: protocol/schemas/paging.ts. */
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { isList, masterCalls } from '../../protocol/operator/index.ts'
-import { joinPages } from '../../protocol/paging.ts'
+import { joinPages } from '../../protocol/schemas/paging.ts'
 import type { Task } from '../../protocol/v1/index.ts'
 import { CommandError } from '../../src/base/command-error.ts'
 import { defined } from '../../src/base/defined.ts'

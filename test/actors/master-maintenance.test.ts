@@ -1,5 +1,5 @@
 /** Maintenance as operators and frameworks see it. */
-import { ShutdownAgent } from '../../protocol/agent.ts'
+import { ShutdownAgent } from '../../protocol/agent/index.ts'
 import {
   type Document,
   launch,

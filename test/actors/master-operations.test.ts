@@ -5,8 +5,8 @@ import {
   RunTasks,
   UpdateOversubscribed,
   UpdateResources,
-} from '../../protocol/agent.ts'
-import { Allocation, type Share } from '../../protocol/allocator.ts'
+} from '../../protocol/agent/index.ts'
+import { Allocation, type Share } from '../../protocol/allocator/index.ts'
 import type { Operation, Resource } from '../../protocol/v1/index.ts'
 import { downgrade } from '../../src/resources/formats.ts'
 import { formatResources, resources } from '../../src/resources/index.ts'

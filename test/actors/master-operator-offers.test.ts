@@ -1,5 +1,5 @@
 /** Operators withdraw offers and watch them. */
-import { decode } from '../../protocol/codec.ts'
+import { decode } from '../../protocol/encoding/codec.ts'
 import { type Document, type MasterWorld, masterWorld } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 

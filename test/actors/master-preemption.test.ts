@@ -1,7 +1,7 @@
 /** Preemption as frameworks, agents and operators see it. Tasks are named by role and age: 1 is the oldest. */
 import { fileURLToPath } from 'node:url'
-import { ExitedExecutor, KillTask, ShutdownExecutor } from '../../protocol/agent.ts'
-import { validateEvent } from '../../protocol/scheduler.ts'
+import { ExitedExecutor, KillTask, ShutdownExecutor } from '../../protocol/agent/index.ts'
+import { validateEvent } from '../../protocol/scheduler/index.ts'
 import type { Resource } from '../../protocol/v1/index.ts'
 import { gangLabel } from '../../protocol/v1/task.ts'
 import { BusyCluster, GRACE_MS } from '../support/busy-cluster.ts'

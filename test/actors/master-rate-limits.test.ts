@@ -1,5 +1,5 @@
 /** Frameworks that call faster than they may. */
-import { encode } from '../../protocol/codec.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import {
   type Document,
   type MasterWorld,

@@ -1,6 +1,11 @@
 /** Offers and tasks. */
-import { AcknowledgeUpdate, ExitedExecutor, KillTask, RunTasks } from '../../protocol/agent.ts'
-import type { Share } from '../../protocol/allocator.ts'
+import {
+  AcknowledgeUpdate,
+  ExitedExecutor,
+  KillTask,
+  RunTasks,
+} from '../../protocol/agent/index.ts'
+import type { Share } from '../../protocol/allocator/index.ts'
 import {
   type Document,
   launch,

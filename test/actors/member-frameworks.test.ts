@@ -1,5 +1,5 @@
 /** A member gets a login for her team's framework, and with it no right that she lacks herself. */
-import { principalOfTask, taskOfPrincipal } from '../../protocol/task-logins.ts'
+import { principalOfTask, taskOfPrincipal } from '../../protocol/access/task-logins.ts'
 import { operations } from '../../src/framework/index.ts'
 import { roleNameError } from '../../src/resources/index.ts'
 import { publicKeyFrom } from '../../src/security/broker/keys.ts'

@@ -1,8 +1,8 @@
 /** The scheduler's table of names as an agent follows it, and the variables of tasks. */
 import { followNames } from '../../actors/names/following.ts'
 import { assignAddresses } from '../../actors/scheduler/names/addresses.ts'
-import { decode } from '../../protocol/codec.ts'
-import { keyOfEntry } from '../../protocol/names.ts'
+import { decode } from '../../protocol/encoding/codec.ts'
+import { keyOfEntry } from '../../protocol/network/names.ts'
 import { namesWarnings } from '../../src/submit/service-names.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'

@@ -1,9 +1,9 @@
 /** What the scheduler tells agents and users about who may connect, on a whole cluster in memory. */
 import { followNames } from '../../actors/names/following.ts'
-import { decode, encode, pack, unpack } from '../../protocol/codec.ts'
-import { keyOfEntry } from '../../protocol/names.ts'
-import { schedulerStateId } from '../../protocol/restore.ts'
-import { FetchVariable, StoreVariable } from '../../protocol/state.ts'
+import { decode, encode, pack, unpack } from '../../protocol/encoding/codec.ts'
+import { keyOfEntry } from '../../protocol/network/names.ts'
+import { FetchVariable, StoreVariable } from '../../protocol/state/index.ts'
+import { schedulerStateId } from '../../protocol/work/backups.ts'
 import { describeAccess } from '../../src/health/service-access.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { assert, suite } from '../support/suite.ts'

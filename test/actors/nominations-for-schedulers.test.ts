@@ -1,5 +1,5 @@
 /** What a master does for a framework that has both small and large tasks, as a scheduler of services has. */
-import { workloadLabel } from '../../protocol/usage.ts'
+import { workloadLabel } from '../../protocol/master/usage.ts'
 import { Room, scheduler } from '../../src/framework/index.ts'
 import { floodedCluster } from '../support/flooded-cluster.ts'
 import { assert, suite } from '../support/suite.ts'

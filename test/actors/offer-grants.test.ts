@@ -1,6 +1,6 @@
 /** Exclusive offers that an operator grants to a role or a framework. */
-import { unpack } from '../../protocol/codec.ts'
-import type { OfferGrant, OfferGrantKey } from '../../protocol/offer-grants.ts'
+import { unpack } from '../../protocol/encoding/codec.ts'
+import type { OfferGrant, OfferGrantKey } from '../../protocol/master/offer-grants.ts'
 import { backupOf, backupText, parseBackup } from '../../src/registry/backup.ts'
 import {
   apply,

@@ -1,10 +1,10 @@
 /** Which ports are private by default, and which stay open after an upgrade from 0.9.0. */
 import { documentOf } from '../../actors/gateway/marathon/app-definition.ts'
 import { mergedDocument } from '../../actors/gateway/marathon/service-documents.ts'
-import { pack, unpack } from '../../protocol/codec.ts'
-import { schedulerStateId } from '../../protocol/restore.ts'
-import { FetchVariable, StoreVariable } from '../../protocol/state.ts'
+import { pack, unpack } from '../../protocol/encoding/codec.ts'
+import { FetchVariable, StoreVariable } from '../../protocol/state/index.ts'
 import { featuresInOffer } from '../../protocol/v1/agent.ts'
+import { schedulerStateId } from '../../protocol/work/backups.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { missingFeature, missingInOffer } from '../../src/workloads/fit/features.ts'
 import { withOpenPortsOf } from '../../src/workloads/import/compose/ports.ts'

@@ -1,15 +1,15 @@
 /** The registrar's messages over a log whose disk crashes as disks do. */
 import { log } from '../../actors/log/index.ts'
 import { registrar } from '../../actors/registrar/index.ts'
-import { encode, unpack } from '../../protocol/codec.ts'
-import { Append, Elect, Positions, Read } from '../../protocol/log.ts'
+import { encode, unpack } from '../../protocol/encoding/codec.ts'
+import { Append, Elect, Positions, Read } from '../../protocol/log/index.ts'
 import {
   ApplyRegistry,
   RecoverRegistry,
   type Registry,
   type RegistryOperation,
   RestoreRegistry,
-} from '../../protocol/registrar.ts'
+} from '../../protocol/master/registrar.ts'
 import { parseBackup } from '../../src/registry/backup.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { type Probe, type World, world } from '../support/nodes.ts'

@@ -1,5 +1,5 @@
 /** No login takes the framework id of a task's login, or that of the scheduler of services. */
-import { isIdOfTaskLogin } from '../../protocol/task-logins.ts'
+import { isIdOfTaskLogin } from '../../protocol/access/task-logins.ts'
 import { masterWorld } from '../support/master-world.ts'
 import { assert, suite } from '../support/suite.ts'
 import { WorkWorld } from '../support/work-world.ts'

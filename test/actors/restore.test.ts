@@ -1,5 +1,5 @@
 /** Agents and frameworks return to masters with a restored registry, on a whole cluster in memory. */
-import { type Registry, RestoreRegistry } from '../../protocol/registrar.ts'
+import { type Registry, RestoreRegistry } from '../../protocol/master/registrar.ts'
 import { readRegistry } from '../../src/registry/backup.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { assert, suite } from '../support/suite.ts'

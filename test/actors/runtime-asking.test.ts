@@ -1,5 +1,5 @@
 import Type from 'typebox'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { connectActors } from '../../src/framework/index.ts'
 import {
   type Actors,

@@ -1,7 +1,7 @@
 /** Faults in an actor's own code end that actor, and nothing else. */
 import Type from 'typebox'
 import { assign, createMachine, raise, sendTo } from 'xstate'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { type Behaviour, child, pid, statechart, table } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'
 import { Echo, worker } from '../support/actors.ts'

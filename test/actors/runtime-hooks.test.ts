@@ -1,6 +1,6 @@
 import Type from 'typebox'
 import { setup } from 'xstate'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { type Context, child, pid, statechart, table } from '../../src/runtime/index.ts'
 import { world } from '../support/nodes.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,7 +1,7 @@
 /** The memory of mailboxes, and messages that a statechart defers. */
 import Type from 'typebox'
 import { setup } from 'xstate'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import {
   type ChildSpec,
   child,

@@ -265,7 +265,7 @@ test('forged frames have no effect', async () => {
     { numRuns: 50 },
   )
   const { encodeFrame } = await import('../../src/runtime/remote/wire.ts')
-  const { encode } = await import('../../protocol/codec.ts')
+  const { encode } = await import('../../protocol/encoding/codec.ts')
   const base = { node: 'evil', incarnation: 'i', toIncarnation: '', stream: 0, seen: 0, kind: 0 }
   const types = [
     '@call',

@@ -1,7 +1,7 @@
 /** Mistakes that the compiler would find, as authors make them in JavaScript. */
 import { inspect } from 'node:util'
 import Type from 'typebox'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { type Context, child, pid, supervisor, table } from '../../src/runtime/index.ts'
 import { type World, world } from '../../src/testing/index.ts'
 import { assert, suite } from '../support/suite.ts'

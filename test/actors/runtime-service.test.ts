@@ -1,6 +1,6 @@
-import { decode, encode } from '../../protocol/codec.ts'
-import { checker } from '../../protocol/message.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { type NodeInfo, NodeInfo as NodeInfoSchema } from '../../protocol/node.ts'
+import { checker } from '../../protocol/schemas/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { readNode } from '../../src/cluster/nodes.ts'
 import { type Connection, nameOf, type Pid } from '../../src/runtime/index.ts'

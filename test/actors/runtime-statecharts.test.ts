@@ -1,6 +1,6 @@
 import Type from 'typebox'
 import { fromCallback, fromPromise, setup } from 'xstate'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import {
   type ChildSpec,
   type Context,

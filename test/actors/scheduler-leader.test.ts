@@ -1,5 +1,5 @@
 /** The life cycle of the scheduler of services and jobs, while a backup is restored into it. */
-import { ReloadRecords, schedulerLeaderId } from '../../protocol/restore.ts'
+import { ReloadRecords, schedulerLeaderId } from '../../protocol/work/backups.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { start } from '../support/restore-world.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -1,5 +1,5 @@
 /** The SDK's scheduler against a master that does as it is told. */
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import {

@@ -1,5 +1,5 @@
 /** Scaling by demand on a whole cluster in memory, with a scripted engine. */
-import { decode } from '../../protocol/codec.ts'
+import { decode } from '../../protocol/encoding/codec.ts'
 import { perl } from '../../src/containers/exec/input.ts'
 import { connectScheduler } from '../../src/framework/index.ts'
 import { assert, suite } from '../support/suite.ts'

@@ -6,7 +6,7 @@ import {
   LEASE_PREFIX,
   ListVariables,
   SnapshotVariables,
-} from '../../protocol/state.ts'
+} from '../../protocol/state/index.ts'
 import {
   type Context,
   child,

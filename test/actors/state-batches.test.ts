@@ -1,14 +1,14 @@
 /** Requests to a state for several variables at once, their compaction, and a state that reads along. */
 import { state } from '../../actors/state/index.ts'
-import { Positions, Read } from '../../protocol/log.ts'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import { Positions, Read } from '../../protocol/log/index.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
 import {
   CommitVariables,
   FetchVariables,
   ListVariables,
   SnapshotVariables,
   StoreVariable,
-} from '../../protocol/state.ts'
+} from '../../protocol/state/index.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { type Context, pid } from '../../src/runtime/index.ts'
 import { bytes, type Cluster, cluster, numbered, text } from '../support/log-cluster.ts'

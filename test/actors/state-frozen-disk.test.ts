@@ -1,7 +1,7 @@
 /** A replicated state while disks take no writes, or take them slowly. */
 import { replicatedState } from '../../actors/state/index.ts'
-import { Positions } from '../../protocol/log.ts'
-import { FetchVariable, LocateState, StoreVariable } from '../../protocol/state.ts'
+import { Positions } from '../../protocol/log/index.ts'
+import { FetchVariable, LocateState, StoreVariable } from '../../protocol/state/index.ts'
 import { type Node, type Pid, pid } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'
 import { assert, suite } from '../support/suite.ts'

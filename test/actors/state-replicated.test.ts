@@ -1,13 +1,13 @@
 /** The state that the nodes of a service keep, with the variables that the scheduler gives them. */
 import { replicatedState, reportProblems } from '../../actors/state/index.ts'
-import { ChangeMembers, Positions } from '../../protocol/log.ts'
+import { ChangeMembers, Positions } from '../../protocol/log/index.ts'
 import {
   FetchVariable,
   STATE_NODES,
   STATE_REPLICAS,
   STATE_STORAGE_MB,
   StoreVariable,
-} from '../../protocol/state.ts'
+} from '../../protocol/state/index.ts'
 import { memoryPorts } from '../../src/adapters/index.ts'
 import type { Fault } from '../../src/adapters/memory/faults.ts'
 import { type ChildSpec, type Node, pid } from '../../src/runtime/index.ts'

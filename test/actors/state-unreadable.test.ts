@@ -4,7 +4,7 @@ import { assign, createMachine } from 'xstate'
 import { cxOf, entity, entityRef } from '../../actors/entities/index.ts'
 import { ENTITY_PREFIX, mailboxOf } from '../../actors/entities/store/record.ts'
 import { replicatedState } from '../../actors/state/index.ts'
-import { Positions } from '../../protocol/log.ts'
+import { Positions } from '../../protocol/log/index.ts'
 import {
   CommitVariables,
   FetchVariable,
@@ -13,7 +13,7 @@ import {
   LocateState,
   SnapshotVariables,
   StoreVariable,
-} from '../../protocol/state.ts'
+} from '../../protocol/state/index.ts'
 import { memoryPorts } from '../../src/adapters/index.ts'
 import { mebibyte } from '../../src/base/bytes.ts'
 import { pid } from '../../src/runtime/index.ts'

@@ -1,14 +1,14 @@
 /** Named variables in a replicated log, on in-memory nodes. */
 import { state } from '../../actors/state/index.ts'
-import { Append } from '../../protocol/log.ts'
+import { Append } from '../../protocol/log/index.ts'
 import {
   ExpungeVariable,
   FetchVariable,
   ListVariables,
   StoreVariable,
   VALUE_BYTES_MAX,
-} from '../../protocol/state.ts'
-import { difference, encodeRecord } from '../../protocol/state-records.ts'
+} from '../../protocol/state/index.ts'
+import { difference, encodeRecord } from '../../protocol/state/records.ts'
 import { stream } from '../../src/adapters/index.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { isLinearizable } from '../support/linearizability.ts'

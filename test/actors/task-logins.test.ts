@@ -1,5 +1,9 @@
 /** The scheduler's list of logins, in memory. The test plays the servers that follow it. */
-import { isIdOfTaskLogin, principalOfTask, taskOfPrincipal } from '../../protocol/task-logins.ts'
+import {
+  isIdOfTaskLogin,
+  principalOfTask,
+  taskOfPrincipal,
+} from '../../protocol/access/task-logins.ts'
 import { type ActorsClient, connectActors } from '../../src/framework/index.ts'
 import { publicKeyFrom } from '../../src/security/broker/keys.ts'
 import { assert, suite } from '../support/suite.ts'

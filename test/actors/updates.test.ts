@@ -6,7 +6,7 @@ import {
   PauseUpdates,
   ResumeUpdates,
   StoreUpdate,
-} from '../../protocol/updates.ts'
+} from '../../protocol/agent/updates.ts'
 import type { TaskState } from '../../protocol/v1/status.ts'
 import { child, type Node, type Pid, pid, type Store } from '../../src/runtime/index.ts'
 import { type Probe, type World, world } from '../support/nodes.ts'

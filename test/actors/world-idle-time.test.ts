@@ -1,7 +1,7 @@
 import Type from 'typebox'
 import { createMachine } from 'xstate'
 import { entities, entitiesOf, entity } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { type WorldOptions, world } from '../../src/testing/index.ts'
 import { assert, suite } from '../support/suite.ts'
 

@@ -1,5 +1,5 @@
 /** Finds the leader, by asking it. */
-import { Leader as LeaderAnswer } from '../../protocol/leader.ts'
+import { Leader as LeaderAnswer } from '../../protocol/master/leader.ts'
 import type { ClusterClient } from '../../src/cluster/connection.ts'
 import { parsePid } from '../../src/runtime/index.ts'
 import { until } from '../support/wait.ts'

@@ -2,8 +2,8 @@
  * Compares the replicas of the registry's log position by position, through an actor on a node of
  * its own. Replicas must have learned the same content for each position.
  */
-import { CatchUp, Positions, Read } from '../../protocol/log.ts'
-import type { Message, Payload, Reply } from '../../protocol/message.ts'
+import { CatchUp, Positions, Read } from '../../protocol/log/index.ts'
+import type { Message, Payload, Reply } from '../../protocol/schemas/message.ts'
 import { systemPorts } from '../../src/adapters/index.ts'
 import { natsTransport } from '../../src/adapters/nats/nats.ts'
 import { type Context, child, pid, startNode, table } from '../../src/runtime/index.ts'

@@ -4,10 +4,10 @@
  */
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { InspectImage } from '../../protocol/image-inspection.ts'
+import { InspectImage } from '../../protocol/agent/image-inspection.ts'
+import { volumeCopyCalls } from '../../protocol/agent/volume-copies.ts'
 import { agentCalls, masterCalls } from '../../protocol/operator/index.ts'
-import { schedulerCalls } from '../../protocol/scheduler.ts'
-import { volumeCopyCalls } from '../../protocol/volume-copies.ts'
+import { schedulerCalls } from '../../protocol/scheduler/index.ts'
 import { workCalls } from '../../protocol/work/index.ts'
 import { killProcessesIn } from '../../src/host/up/leftovers.ts'
 import { freePort } from '../../src/host/up/occupied.ts'

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { decode } from '../../protocol/codec.ts'
+import { decode } from '../../protocol/encoding/codec.ts'
 import { GetAgents, GetFrameworks } from '../../protocol/operator/index.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { type TaskStatus, terminalTaskStates } from '../../protocol/v1/status.ts'

@@ -1,5 +1,5 @@
 /** Copies, moves, proxies and leaving, as docs/operate/hosts.md says. Each test builds on the one before. */
-import { serverPaths } from '../../protocol/servers.ts'
+import { serverPaths } from '../../protocol/hosts/servers.ts'
 import { signedNotice } from '../../src/host/files/notices.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, suite } from '../support/suite.ts'

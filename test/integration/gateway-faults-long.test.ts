@@ -1,5 +1,5 @@
 /** A gateway when its cluster or its clients fail: who is concerned subscribes again, others do not notice. */
-import type { Leader } from '../../protocol/leader.ts'
+import type { Leader } from '../../protocol/master/leader.ts'
 import { parsePid } from '../../src/runtime/index.ts'
 import { clusterFor } from '../support/cluster.ts'
 import { gatewayFor } from '../support/gateway.ts'

@@ -1,8 +1,8 @@
 /** A server is replaced by a restore, joins again, and gets a new address. */
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { serverPaths } from '../../protocol/servers.ts'
-import { brokersFileBeside } from '../../protocol/task-logins.ts'
+import { brokersFileBeside } from '../../protocol/access/task-logins.ts'
+import { serverPaths } from '../../protocol/hosts/servers.ts'
 import { KnownBrokers } from '../../src/adapters/nats/known-brokers.ts'
 import { exchangeNotices } from '../../src/host/files/generations.ts'
 import { callServer, listOf } from '../../src/host/files/requests.ts'

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { Packr } from 'msgpackr'
 import { connect, Empty, type NatsConnection } from 'nats'
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import type { NodeInfo } from '../../protocol/node.ts'
 import { stream } from '../../src/adapters/index.ts'
 import { connectScheduler, TaskRun } from '../../src/framework/index.ts'

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import Type from 'typebox'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { systemPorts } from '../../src/adapters/index.ts'
 import { natsTransport } from '../../src/adapters/nats/nats.ts'

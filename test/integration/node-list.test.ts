@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import { connect } from 'nats'
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import { natsTransport, startNode, systemPorts } from '../../src/runtime/library.ts'
 import { version } from '../../src/version.ts'
 import { meseta } from '../support/meseta.ts'

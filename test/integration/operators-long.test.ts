@@ -1,6 +1,7 @@
 /** Offers, roles and long lists through the command, on real processes. */
-import type { Reply } from '../../protocol/message.ts'
+
 import { GetTasks, ListFiles } from '../../protocol/operator/index.ts'
+import type { Reply } from '../../protocol/schemas/message.ts'
 import type { Task } from '../../protocol/v1/task.ts'
 import { connectOperator, connectScheduler, Room } from '../../src/framework/index.ts'
 import { clusterFor } from '../support/cluster.ts'

@@ -3,7 +3,7 @@ import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:c
 import { createHash, randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { OpenSession, ReadSession } from '../../protocol/sessions.ts'
+import { OpenSession, ReadSession } from '../../protocol/agent/sessions.ts'
 import { containerOf, findTask } from '../../src/cluster/tasks.ts'
 import { clusterFor, mesetaCommand, userEnvironment } from '../support/cluster.ts'
 import { dockerArchive } from '../support/image.ts'

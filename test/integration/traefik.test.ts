@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2'
 import { connect, createServer as createTcpServer } from 'node:net'
 import { traefikConfiguration } from '../../actors/gateway/traefik/configuration.ts'
-import type { Route, RouteTarget } from '../../protocol/routes.ts'
+import type { Route, RouteTarget } from '../../protocol/network/routes.ts'
 import { RouteTable } from '../../src/proxy/table.ts'
 import { programProblem } from '../support/needs.ts'
 import {

@@ -2,7 +2,7 @@
 
 import { assign, createMachine } from 'xstate'
 import { entity } from '../../actors/entities/index.ts'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { Type } from '../../src/runtime/library.ts'
 
 const Amount = Type.Object({ cents: Type.Integer() })

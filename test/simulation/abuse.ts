@@ -1,5 +1,5 @@
 /** Calls that no framework may make. None of them may affect others. (X1) */
-import type { Call } from '../../protocol/scheduler.ts'
+import type { Call } from '../../protocol/scheduler/index.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import type { Driver } from '../../src/framework/index.ts'

@@ -9,8 +9,8 @@ import type {
   Share,
   SuppressOffers,
   UpdateUnavailability,
-} from '../../protocol/allocator.ts'
-import type { Payload } from '../../protocol/message.ts'
+} from '../../protocol/allocator/index.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import type { SimulatedHost } from './host.ts'
 import type { Watcher } from './message-log.ts'
 import { Refusals } from './refusal-rules.ts'

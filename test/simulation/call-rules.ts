@@ -5,7 +5,7 @@
  */
 
 import type { RawCall } from '../../actors/master/intake/messages.ts'
-import { decode } from '../../protocol/codec.ts'
+import { decode } from '../../protocol/encoding/codec.ts'
 import { untoken } from '../../protocol/subjects.ts'
 import { Violation } from './history.ts'
 

@@ -1,8 +1,8 @@
 /** The rule for catalogs accepts one that has read its log, and names what another has missed. */
 import { recordKey } from '../../actors/log/replica/records.ts'
 import { Catalog } from '../../actors/state/catalog.ts'
-import { encode } from '../../protocol/codec.ts'
-import { encodeRecord } from '../../protocol/state-records.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
+import { encodeRecord } from '../../protocol/state/records.ts'
 import { addChecksum } from '../../src/adapters/storage/checksummed-store.ts'
 import { assert, suite } from '../support/suite.ts'
 import { Catalogs } from './catalog-rules.ts'

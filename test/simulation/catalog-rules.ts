@@ -4,8 +4,8 @@
  */
 import { Catalog } from '../../actors/state/catalog.ts'
 import type { StateActor } from '../../actors/state/state.ts'
-import type { Body } from '../../protocol/log.ts'
-import { decodeRecord } from '../../protocol/state-records.ts'
+import type { Body } from '../../protocol/log/index.ts'
+import { decodeRecord } from '../../protocol/state/records.ts'
 import type { SimulatedHost } from './host.ts'
 import { type Contents, readProgress, readRecord } from './log-disk.ts'
 import { stateOf } from './views.ts'

@@ -5,8 +5,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { offerDocument } from '../../actors/master/books/encoding.ts'
 import type { MasterState } from '../../actors/master/books/state.ts'
-import { decode, encode, unpack } from '../../protocol/codec.ts'
-import type { Event } from '../../protocol/scheduler.ts'
+import { decode, encode, unpack } from '../../protocol/encoding/codec.ts'
+import type { Event } from '../../protocol/scheduler/index.ts'
 import type { Offer } from '../../protocol/v1/offer.ts'
 import { Violation } from './history.ts'
 

@@ -3,8 +3,9 @@
  * each task and update until it is acknowledged, and connects and disconnects independently of the
  * agent.
  */
-import { decode, encode } from '../../protocol/codec.ts'
-import type { Call, Event } from '../../protocol/executor.ts'
+
+import type { Call, Event } from '../../protocol/agent/executor.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { hex } from '../../src/base/uuid.ts'

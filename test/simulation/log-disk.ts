@@ -1,7 +1,7 @@
 /** Reads what the disk of a replica holds (actors/log/replica/records.ts), as far as it is intact. */
 import { recordKey, type StoredRecord } from '../../actors/log/replica/records.ts'
-import { unpack } from '../../protocol/codec.ts'
-import type { Ensemble, Generations, Status, Votes } from '../../protocol/log.ts'
+import { unpack } from '../../protocol/encoding/codec.ts'
+import type { Ensemble, Generations, Status, Votes } from '../../protocol/log/index.ts'
 import { stripChecksum } from '../../src/adapters/storage/checksummed-store.ts'
 
 export type Contents = ReadonlyMap<string, Uint8Array>

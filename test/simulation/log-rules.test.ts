@@ -1,7 +1,7 @@
 /** Each rule of the log accepts valid histories, and names the error in invalid ones. */
 import { recordKey } from '../../actors/log/replica/records.ts'
 import { emptyReplica } from '../../actors/log/replica/replica.ts'
-import { encode } from '../../protocol/codec.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import { addChecksum } from '../../src/adapters/storage/checksummed-store.ts'
 import { assert, suite } from '../support/suite.ts'
 import { broken } from './broken.ts'

@@ -1,8 +1,8 @@
 /** Watches the message log for the rules about replicated logs. */
 import { learnedTo } from '../../actors/log/replica/replica.ts'
 import type { ReplicaState } from '../../actors/log/replica/state.ts'
-import type { Append, Elect, PromiseReply, WriteReply } from '../../protocol/log.ts'
-import type { Payload, Reply } from '../../protocol/message.ts'
+import type { Append, Elect, PromiseReply, WriteReply } from '../../protocol/log/index.ts'
+import type { Payload, Reply } from '../../protocol/schemas/message.ts'
 import type { Envelope } from '../../src/runtime/actor/envelope.ts'
 import { parsePid } from '../../src/runtime/pid.ts'
 import type { Cluster } from './cluster.ts'

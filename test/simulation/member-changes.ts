@@ -2,7 +2,7 @@
  * An operator who adds and removes masters, in the logs of the registry and of the registers. Like the
  * command, it repeats each request until the change is complete. Several changes may be under way.
  */
-import { ChangeMembers } from '../../protocol/log.ts'
+import { ChangeMembers } from '../../protocol/log/index.ts'
 import { type ChildSpec, type Context, child, pid, table } from '../../src/runtime/index.ts'
 import type { Cluster } from './cluster.ts'
 import type { SimulatedHost } from './host.ts'

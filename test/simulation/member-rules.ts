@@ -3,8 +3,13 @@ import { ensembleOf as firstEnsemble } from '../../actors/log/quorum.ts'
 import { learnedTo, type Replica } from '../../actors/log/replica/replica.ts'
 import { membersOf, type ReplicaState } from '../../actors/log/replica/state.ts'
 import type { WriterState } from '../../actors/log/writer/writer-state.ts'
-import type { Append, Ensemble, ProposeMembers, ProposeMembersReply } from '../../protocol/log.ts'
-import type { Payload, Reply } from '../../protocol/message.ts'
+import type {
+  Append,
+  Ensemble,
+  ProposeMembers,
+  ProposeMembersReply,
+} from '../../protocol/log/index.ts'
+import type { Payload, Reply } from '../../protocol/schemas/message.ts'
 import { parsePid } from '../../src/runtime/pid.ts'
 import type { Cluster } from './cluster.ts'
 import { Violation } from './history.ts'

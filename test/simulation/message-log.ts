@@ -3,7 +3,7 @@
  * node from its start, and leaves out the runtime's own messages, except answers.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { encode, unpack } from '../../protocol/codec.ts'
+import { encode, unpack } from '../../protocol/encoding/codec.ts'
 import { type Envelope, type Outcome, REPLY } from '../../src/runtime/actor/envelope.ts'
 import type { Cluster } from './cluster.ts'
 import { Violation } from './history.ts'

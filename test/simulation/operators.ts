@@ -3,7 +3,7 @@
  * their own, and do what must be done by hand. For example, they mark the agent of a lost host as
  * gone, and replace the host. They remember the answers, so that a rule can check the leader.
  */
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import type { MasterCall } from '../../protocol/operator/index.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { Clock, Connection, Transport } from '../../src/runtime/ports.ts'

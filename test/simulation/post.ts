@@ -4,7 +4,7 @@
  * each host writes numbered letters to another host, whose postman counts them.
  */
 import Type from 'typebox'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import {
   type ChildSpec,
   type Context,

@@ -6,7 +6,7 @@ import { log, logOptions } from '../../actors/log/index.ts'
 import type { ReplicaState } from '../../actors/log/replica/state.ts'
 import { state } from '../../actors/state/index.ts'
 import type { StateArgs } from '../../actors/state/state.ts'
-import { ExpungeVariable, FetchVariable, StoreVariable } from '../../protocol/state.ts'
+import { ExpungeVariable, FetchVariable, StoreVariable } from '../../protocol/state/index.ts'
 import { stream } from '../../src/adapters/index.ts'
 import {
   type ChildSpec,

@@ -1,5 +1,5 @@
 /** Each rule of the registry accepts valid histories, and names the error in invalid ones. */
-import type { Registry, RegistryOperation } from '../../protocol/registrar.ts'
+import type { Registry, RegistryOperation } from '../../protocol/master/registrar.ts'
 import { type Contents, emptyContents } from '../../src/registry/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { broken } from './broken.ts'

@@ -4,7 +4,7 @@
  * registry (E2). All changes of one term are ordered, so a linear scan replaces a search for a
  * linearization.
  */
-import type { Registry, RegistryOperation } from '../../protocol/registrar.ts'
+import type { Registry, RegistryOperation } from '../../protocol/master/registrar.ts'
 import {
   apply,
   type Change,

@@ -1,4 +1,4 @@
-import { encode } from '../../protocol/codec.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import type { Offer, Resource, Task, TaskStatus } from '../../protocol/v1/index.ts'
 import { assert, suite } from '../support/suite.ts'
 import { broken } from './broken.ts'

@@ -9,8 +9,8 @@ import type {
   Status,
   WriteReply,
   WriteRequest,
-} from '../../protocol/log.ts'
-import type { Payload } from '../../protocol/message.ts'
+} from '../../protocol/log/index.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { Violation } from './history.ts'
 import { readMetadata, readProgress, readRecord } from './log-disk.ts'
 

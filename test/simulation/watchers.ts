@@ -7,10 +7,14 @@ import type {
   KillTask,
   RunTasks,
   ShutdownFramework,
-} from '../../protocol/agent.ts'
-import type { Payload } from '../../protocol/message.ts'
-import type { ApplyRegistry, Registry } from '../../protocol/registrar.ts'
-import type { AcknowledgeStream, CleanUpStreams, ForwardUpdate } from '../../protocol/updates.ts'
+} from '../../protocol/agent/index.ts'
+import type {
+  AcknowledgeStream,
+  CleanUpStreams,
+  ForwardUpdate,
+} from '../../protocol/agent/updates.ts'
+import type { ApplyRegistry, Registry } from '../../protocol/master/registrar.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import { allocationWatchers } from './allocation-watchers.ts'
 import { CallHistory } from './call-rules.ts'
 import type { Cluster } from './cluster.ts'

@@ -1,6 +1,6 @@
 /** Small actors and messages for the tests of the runtime. */
 import Type from 'typebox'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import {
   type ChildSpec,
   type Context,

@@ -6,8 +6,8 @@ import {
   type OperationUpdate,
   type ReregisterAgent,
   type RunTasks,
-} from '../../protocol/agent.ts'
-import type { Payload } from '../../protocol/message.ts'
+} from '../../protocol/agent/index.ts'
+import type { Payload } from '../../protocol/schemas/message.ts'
 import type { OfferOperation } from '../../protocol/v1/offer.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { sumKey } from '../../src/adapters/storage/checksummed-store.ts'

@@ -1,6 +1,6 @@
 /** A master with agents that obey at once, and frameworks that run as many tasks as a test wants. */
 import type { MasterOptions } from '../../actors/master/index.ts'
-import { KillTask, RunTasks } from '../../protocol/agent.ts'
+import { KillTask, RunTasks } from '../../protocol/agent/index.ts'
 import type { Resource } from '../../protocol/v1/index.ts'
 import { gangLabel } from '../../protocol/v1/task.ts'
 import {

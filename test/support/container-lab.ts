@@ -15,7 +15,7 @@ import {
   type TeamSettings,
 } from '../../actors/containers/index.ts'
 import { type CommandArgs, commandExecutor, groupExecutor } from '../../actors/executor/index.ts'
-import { EndTask, executorToAgent, SendEvent, StatusTaken } from '../../protocol/container.ts'
+import { EndTask, executorToAgent, SendEvent, StatusTaken } from '../../protocol/agent/container.ts'
 import type { ContainerInfo } from '../../protocol/v1/container.ts'
 import type { TaskStatus } from '../../protocol/v1/status.ts'
 import { isTerminal } from '../../protocol/v1/status.ts'

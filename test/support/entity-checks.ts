@@ -1,7 +1,7 @@
 /** Health checks that ask an entity for something that only the new code can do. */
 import Type from 'typebox'
 import { createMachine, fromPromise } from 'xstate'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 
 export const [Add, Ping, Remind, Ring, Call, Echo, Back] = [
   'ADD',

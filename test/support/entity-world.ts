@@ -1,7 +1,7 @@
 /** Nodes that host entities, and a client of theirs, on the virtual clock. */
 import { entities, entitiesOf } from '../../actors/entities/index.ts'
 import { repairsOf } from '../../actors/entities/operator/index.ts'
-import { ListVariables } from '../../protocol/state.ts'
+import { ListVariables } from '../../protocol/state/index.ts'
 import { RemoteState } from '../../src/cluster/states.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { world } from '../../src/testing/index.ts'

@@ -3,8 +3,8 @@
  * in any language. The process that its agent watches is a separate, scripted one.
  */
 
-import { decode, encode, type Format } from '../../protocol/codec.ts'
-import type * as api from '../../protocol/executor.ts'
+import type * as api from '../../protocol/agent/executor.ts'
+import { decode, encode, type Format } from '../../protocol/encoding/codec.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { ExecutorInfo } from '../../protocol/v1/command.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'

@@ -9,7 +9,7 @@ import {
   type TopMessage,
   toProtobuf,
 } from '../../actors/gateway/v1/protobuf/index.ts'
-import { decode, encode } from '../../protocol/codec.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import type { Node } from '../../src/runtime/index.ts'
 import type { Connection } from '../../src/runtime/ports.ts'
 import { gatewayWorld } from './gateway-world.ts'

@@ -4,8 +4,8 @@
  * returns, and exits when told to.
  */
 
-import { decode, encode } from '../../protocol/codec.ts'
-import type * as api from '../../protocol/executor.ts'
+import type * as api from '../../protocol/agent/executor.ts'
+import { decode, encode } from '../../protocol/encoding/codec.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../protocol/v1/task.ts'
 import { hex, uuidBytes } from '../../src/base/uuid.ts'

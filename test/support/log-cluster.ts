@@ -4,7 +4,7 @@
  */
 import { type LogOptions, log } from '../../actors/log/index.ts'
 import type { ReplicaState } from '../../actors/log/replica/state.ts'
-import { Append, CatchUp, ChangeMembers, Elect, Positions, Read } from '../../protocol/log.ts'
+import { Append, CatchUp, ChangeMembers, Elect, Positions, Read } from '../../protocol/log/index.ts'
 import { type ChildSpec, type Node, pid, type StoreOperation } from '../../src/runtime/index.ts'
 import { type Probe, type World, world } from './nodes.ts'
 import { assert } from './suite.ts'

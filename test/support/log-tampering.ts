@@ -1,6 +1,6 @@
 /** Ways to meddle with a log in memory: a disk whose scans wait, and a second writer. */
-import { Append, Elect, Resign, Truncate } from '../../protocol/log.ts'
-import { encodeRecord } from '../../protocol/state-records.ts'
+import { Append, Elect, Resign, Truncate } from '../../protocol/log/index.ts'
+import { encodeRecord } from '../../protocol/state/records.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { assert } from './suite.ts'
 

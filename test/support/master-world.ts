@@ -14,9 +14,9 @@ import {
   RegisterAgent,
   ReregisterAgent,
   StatusUpdate,
-} from '../../protocol/agent.ts'
-import { decode, encode, type Format } from '../../protocol/codec.ts'
-import type { Message, Payload } from '../../protocol/message.ts'
+} from '../../protocol/agent/index.ts'
+import { decode, encode, type Format } from '../../protocol/encoding/codec.ts'
+import type { Message, Payload } from '../../protocol/schemas/message.ts'
 import type {
   AgentInfo,
   FrameworkInfo,

@@ -9,7 +9,7 @@ import { Contents } from '../../actors/gateway/mirror/contents.ts'
 import { Mirror } from '../../actors/gateway/mirror/index.ts'
 import type { GatewayOptions } from '../../actors/gateway/options.ts'
 import { History, webUi } from '../../actors/gateway/ui/index.ts'
-import { encode } from '../../protocol/codec.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import type { MasterState } from '../../protocol/operator/index.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type {

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import type { Server, Socket } from 'node:net'
 import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net'
-import type { Route } from '../../protocol/routes.ts'
+import type { Route } from '../../protocol/network/routes.ts'
 import { systemClock } from '../../src/adapters/index.ts'
 import { ProxyServer } from '../../src/proxy/server.ts'
 import type { Suite } from './suite.ts'

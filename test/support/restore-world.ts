@@ -1,9 +1,9 @@
 /** A whole cluster in memory that loses its servers. */
 import Value from 'typebox/value'
 import schedulerModule from '../../actors/scheduler/index.ts'
-import { unpack } from '../../protocol/codec.ts'
-import { RestoreRegistry } from '../../protocol/registrar.ts'
-import { FetchVariable } from '../../protocol/state.ts'
+import { unpack } from '../../protocol/encoding/codec.ts'
+import { RestoreRegistry } from '../../protocol/master/registrar.ts'
+import { FetchVariable } from '../../protocol/state/index.ts'
 import { scheduler } from '../../src/backup/scheduler.ts'
 import { connectAsker } from '../../src/framework/asking.ts'
 import { readRegistry } from '../../src/registry/backup.ts'

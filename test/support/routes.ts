@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { type IncomingHttpHeaders, request } from 'node:http'
 import { type RequestOptions, request as secureRequest } from 'node:https'
 import type { AddressInfo, Server } from 'node:net'
-import type { Route, RouteTarget } from '../../protocol/routes.ts'
+import type { Route, RouteTarget } from '../../protocol/network/routes.ts'
 import type { Authority } from './certificates.ts'
 
 let revision = 0

@@ -11,10 +11,10 @@ import {
   Ping,
   RunTasks,
   type StatusUpdate,
-} from '../../protocol/agent.ts'
-import { encode } from '../../protocol/codec.ts'
+} from '../../protocol/agent/index.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import type { Failure } from '../../protocol/errors.ts'
-import type { Message, Payload } from '../../protocol/message.ts'
+import type { Message, Payload } from '../../protocol/schemas/message.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import type { FrameworkInfo } from '../../protocol/v1/framework.ts'
 import type { TaskState, TaskStatus } from '../../protocol/v1/status.ts'

@@ -1,6 +1,6 @@
 /** What the compiler accepts of actors. Checked by the compiler alone. */
 import Type from 'typebox'
-import { message } from '../../protocol/message.ts'
+import { message } from '../../protocol/schemas/message.ts'
 import { type Context, type ReplyTo, table } from '../../src/runtime/index.ts'
 
 const List = message('LIST', 'For this test.', Type.Object({}), Type.Array(Type.String()))

@@ -1,8 +1,8 @@
 /** Types that are inferred from declarations. Checked by the compiler alone. */
 import { expectTypeOf } from 'expect-type'
 import Type from 'typebox'
-import { message, type Payload, type Reply } from '../../protocol/message.ts'
-import type { Call, CallOf, EventOf, validateCall } from '../../protocol/scheduler.ts'
+import type { Call, CallOf, EventOf, validateCall } from '../../protocol/scheduler/index.ts'
+import { message, type Payload, type Reply } from '../../protocol/schemas/message.ts'
 import type { ContainerId, FrameworkInfo, Offer, TaskInfo } from '../../protocol/v1/index.ts'
 
 const Ping = message('PING', 'For this test.', Type.Object({ n: Type.Integer() }), Type.String())

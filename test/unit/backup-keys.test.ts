@@ -1,4 +1,4 @@
-import { keyringId } from '../../protocol/secret-keys.ts'
+import { keyringId } from '../../protocol/access/secret-keys.ts'
 import { whileKeysStay } from '../../src/backup/secret-keys.ts'
 import { assert, suite } from '../support/suite.ts'
 

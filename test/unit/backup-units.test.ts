@@ -1,5 +1,5 @@
 /** Which data a backup has, and which parts a user's names choose. */
-import { pack } from '../../protocol/codec.ts'
+import { pack } from '../../protocol/encoding/codec.ts'
 import { isOfOtherCluster } from '../../src/backup/data/origin.ts'
 import { partName } from '../../src/backup/data/part.ts'
 import { plan, planStorage } from '../../src/backup/data/restore/plan.ts'

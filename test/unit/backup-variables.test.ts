@@ -1,4 +1,4 @@
-import { StoreVariable } from '../../protocol/state.ts'
+import { StoreVariable } from '../../protocol/state/index.ts'
 import { setVariable } from '../../src/backup/variables.ts'
 import { CallError } from '../../src/framework/driver.ts'
 import { pid } from '../../src/runtime/index.ts'

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { encode } from '../../protocol/codec.ts'
+import { encode } from '../../protocol/encoding/codec.ts'
 import { AnswerSampler } from '../../src/bench/answer-times.ts'
 import { frameIn } from '../../src/bench/faults/relay.ts'
 import { isSteady } from '../../src/bench/measure.ts'

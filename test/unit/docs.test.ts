@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import * as scheduler from '../../protocol/scheduler.ts'
+import * as scheduler from '../../protocol/scheduler/index.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('docs')

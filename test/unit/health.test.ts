@@ -1,7 +1,7 @@
 /** The model of health: a row for each code, with facts that cause it and nothing else. */
 import { readFileSync } from 'node:fs'
 import type { Command } from 'commander'
-import type { FailedCheck } from '../../protocol/host-checks.ts'
+import type { FailedCheck } from '../../protocol/hosts/checks.ts'
 import type { AgedReport, AgentHealth, ServerView } from '../../protocol/operator/index.ts'
 import { subjects } from '../../protocol/subjects.ts'
 import { nodeProblems } from '../../protocol/work/problems.ts'

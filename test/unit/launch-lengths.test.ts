@@ -1,5 +1,5 @@
 /** The SDK refuses a command that Linux could not start. */
-import { launchesIn } from '../../protocol/launches.ts'
+import { launchesIn } from '../../protocol/scheduler/launches.ts'
 import { mistakeIn } from '../../src/framework/refusals.ts'
 import { assert, suite } from '../support/suite.ts'
 

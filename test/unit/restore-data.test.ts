@@ -1,5 +1,5 @@
 /** What `backup restore-data` decides without a cluster. */
-import type { Status } from '../../protocol/log.ts'
+import type { Status } from '../../protocol/log/index.ts'
 import { copyOf } from '../../src/backup/data/copy-service.ts'
 import { isQuorumLost } from '../../src/backup/data/restore/quorum.ts'
 import { matchVolumes } from '../../src/backup/data/storage.ts'

@@ -1,6 +1,6 @@
 /** What ended tasks used, beside what they asked for: the judgement, its words and its stored forms. */
 import { storedUsage, usageFrom } from '../../actors/scheduler/jobs/task-usage.ts'
-import { pack } from '../../protocol/codec.ts'
+import { pack } from '../../protocol/encoding/codec.ts'
 import { parseUsage } from '../../src/runtime/process-record.ts'
 import { usageOf } from '../../src/sandbox/task.ts'
 import { oversizeText, usageColumns, usageFacts } from '../../src/terminal/task-usage.ts'

@@ -1,6 +1,6 @@
 /** The sums of usage in the registry, periods, and CSV. */
-import { unpack } from '../../protocol/codec.ts'
-import type { UsageRow } from '../../protocol/usage.ts'
+import { unpack } from '../../protocol/encoding/codec.ts'
+import type { UsageRow } from '../../protocol/master/usage.ts'
 import { type Contents, commit, emptyContents } from '../../src/registry/index.ts'
 import { encodeEntry, readEntry } from '../../src/registry/records.ts'
 import { countUsage, restoreUsage, savedUsage } from '../../src/registry/usage.ts'

@@ -1,6 +1,6 @@
 /** Records who runs, enters or ends a container, before it happens. */
 import { LRUCache } from 'lru-cache'
-import { AgentAudit, isAudited, type Person } from '../../../protocol/audit.ts'
+import { AgentAudit, isAudited, type Person } from '../../../protocol/access/audit.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import type { AgentCall } from '../../../protocol/operator/index.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'

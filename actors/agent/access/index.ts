@@ -2,10 +2,11 @@
  * Who may see and use the containers of this agent, according to Mesos' ACLs. The objects are
  * users: those that the containers run as.
  */
-import { containerName } from '../../../protocol/container-names.ts'
+
+import { taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
+import { containerName } from '../../../protocol/agent/container-names.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import type { AgentCall } from '../../../protocol/operator/index.ts'
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'

@@ -1,5 +1,5 @@
 /** The teams and rules that the leading master sends. Until the first have come, logins are refused. */
-import type { Policy } from '../../../protocol/teams.ts'
+import type { Policy } from '../../../protocol/access/teams.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { aclsOfPolicy } from '../../../src/security/acl/index.ts'
 import type { AgentHandlers } from '../machine.ts'

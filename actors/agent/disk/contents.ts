@@ -1,5 +1,5 @@
 /** Measures what fills the disk of an agent, so that an operator knows what to delete. */
-import type { DiskContents } from '../../../protocol/disk-space.ts'
+import type { DiskContents } from '../../../protocol/agent/disk-space.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
 import { isLive } from '../phases.ts'
 import { type AgentState, executorsOf } from '../state.ts'

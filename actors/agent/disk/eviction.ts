@@ -2,7 +2,12 @@
  * Takes space from running tasks when old sandboxes have not made enough. It cuts the long outputs of
  * services first. Then it evicts the task that fills the disk, as the kubelet does. Volumes never count.
  */
-import { type DiskSpace, diskSpace, isFull, isNearlyFull } from '../../../protocol/disk-space.ts'
+import {
+  type DiskSpace,
+  diskSpace,
+  isFull,
+  isNearlyFull,
+} from '../../../protocol/agent/disk-space.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { sleep } from '../../../src/base/time.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'

@@ -1,5 +1,5 @@
 /** Which files are worth deleting when a disk runs short of space. Pure. */
-import type { DiskSpace } from '../../../protocol/disk-space.ts'
+import type { DiskSpace } from '../../../protocol/agent/disk-space.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { FileStat } from '../../../src/runtime/index.ts'
 

@@ -5,7 +5,7 @@
  * of live or pending executors.
  */
 import { basename, dirname } from 'node:path'
-import { type DiskSpace, isNearlyFull } from '../../../protocol/disk-space.ts'
+import { type DiskSpace, isNearlyFull } from '../../../protocol/agent/disk-space.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import { evictableBytes, makeRoom, steps } from '../../../src/containers/images/index.ts'
 import { type Context, type Disk, recordSuffixes } from '../../../src/runtime/index.ts'

@@ -1,6 +1,6 @@
 /** Reads and writes the values in the agent's store. checkpoints.ts describes it. */
 
-import { pack, unpack } from '../../../protocol/codec.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
 import type { Context, Store, StoreOperation } from '../../../src/runtime/index.ts'
 
 export function put(key: string, value: unknown): StoreOperation {

@@ -4,8 +4,9 @@
  * continues, and nobody is told anything in its name. Reservations and volumes belong to the host,
  * and stay.
  */
-import type { Payload } from '../../../protocol/message.ts'
-import { CleanUpStreams, type StreamsRecovered } from '../../../protocol/updates.ts'
+
+import { CleanUpStreams, type StreamsRecovered } from '../../../protocol/agent/updates.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Context, Ports, StoreOperation } from '../../../src/runtime/index.ts'
 import { destroy } from '../../executor/index.ts'
 import { forgetAll } from '../books.ts'

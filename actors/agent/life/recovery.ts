@@ -2,8 +2,9 @@
  * Recovery from the checkpoints after a restart. Containers are found by their records. Running
  * ones continue, and those that have ended report their exit status.
  */
-import type { Payload } from '../../../protocol/message.ts'
-import type { StreamsRecovered } from '../../../protocol/updates.ts'
+
+import type { StreamsRecovered } from '../../../protocol/agent/updates.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { hex } from '../../../src/base/uuid.ts'
 import { applyCheckpointed, formatFault, resources } from '../../../src/resources/index.ts'

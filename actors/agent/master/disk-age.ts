@@ -4,7 +4,7 @@
  * agent registers, and every few minutes if the disk has changed. So an older copy with different
  * contents is noticed.
  */
-import { DiskAged } from '../../../protocol/agent.ts'
+import { DiskAged } from '../../../protocol/agent/index.ts'
 import type { AskError, Context, Pid } from '../../../src/runtime/index.ts'
 import { putAge } from '../disk/checkpoints.ts'
 import { close } from '../life/stop.ts'

@@ -1,11 +1,12 @@
 /** Answers the master's pings, with the time and whether the disk is full. */
-import { Pong } from '../../../protocol/agent.ts'
+
 import {
   type DiskContents,
   type DiskSpace,
   diskSpace,
   isFull,
-} from '../../../protocol/disk-space.ts'
+} from '../../../protocol/agent/disk-space.ts'
+import { Pong } from '../../../protocol/agent/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { measure, treesOf } from '../disk/contents.ts'
 import { hasUsage } from '../meter/index.ts'

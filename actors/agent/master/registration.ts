@@ -12,11 +12,11 @@ import {
   RunTasks,
   ShutdownAgent,
   type TaskReference,
-} from '../../../protocol/agent.ts'
-import { Detect } from '../../../protocol/detector.ts'
-import type { Leader } from '../../../protocol/leader.ts'
-import type { Reply } from '../../../protocol/message.ts'
-import { PauseUpdates, ResumeUpdates } from '../../../protocol/updates.ts'
+} from '../../../protocol/agent/index.ts'
+import { PauseUpdates, ResumeUpdates } from '../../../protocol/agent/updates.ts'
+import { Detect } from '../../../protocol/master/detector.ts'
+import type { Leader } from '../../../protocol/master/leader.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import type { AskError, Context, ExitNotice, Outcome, Pid } from '../../../src/runtime/index.ts'
 import { releaseProblem } from '../../../src/version.ts'
 import { detector } from '../../detector/index.ts'

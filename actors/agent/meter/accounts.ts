@@ -1,6 +1,6 @@
 /** Whose usage a task is. */
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
-import { ownerLabel, USAGE_NAME_MAX, workloadLabel } from '../../../protocol/usage.ts'
+import { taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
+import { ownerLabel, USAGE_NAME_MAX, workloadLabel } from '../../../protocol/master/usage.ts'
 import type { FrameworkInfo, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Account } from '../../../src/usage/rows.ts'
 import type { Holder } from './state.ts'

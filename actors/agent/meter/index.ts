@@ -3,7 +3,7 @@
  * use. It keeps the sums on disk until a master has them. It does not depend on status updates,
  * because the tasks of a removed framework have none.
  */
-import type { UsageDay } from '../../../protocol/usage.ts'
+import type { UsageDay } from '../../../protocol/master/usage.ts'
 import { enteredAt, isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { readUtf8OrEmpty } from '../../../src/runtime/disk-text.ts'
 import type { Context, Disk, StoreOperation } from '../../../src/runtime/index.ts'

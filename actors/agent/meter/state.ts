@@ -1,5 +1,5 @@
 /** The state of the meter, and its record on disk. */
-import type { UsageBatch, UsageDay } from '../../../protocol/usage.ts'
+import type { UsageBatch, UsageDay } from '../../../protocol/master/usage.ts'
 import type { Account, Rows } from '../../../src/usage/rows.ts'
 
 /** How much of a task or an executor is counted. */

@@ -1,6 +1,7 @@
 /** The containers of an agent and their resource usage, for operators. */
-import type { Payload } from '../../../protocol/message.ts'
+
 import type { GetContainers } from '../../../protocol/operator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { ContainerState } from '../../../protocol/v1/state.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import {

@@ -1,5 +1,5 @@
 /** Finds live containers on an agent by the ids that operators use, whoever started them. */
-import { containerName } from '../../../protocol/container-names.ts'
+import { containerName } from '../../../protocol/agent/container-names.ts'
 import { fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'

@@ -3,12 +3,12 @@
  * it, and may request several at once. So a slow reader affects nobody, and a fast one gets as much
  * as the broker can carry. A call at the end of the file waits here for more data.
  */
-import { encode, type Format } from '../../../protocol/codec.ts'
+import { encode, type Format } from '../../../protocol/encoding/codec.ts'
+import { concat, encodeFields } from '../../../protocol/encoding/splice.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
 import { type FollowFile, followFileBytesMax } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import { concat, encodeFields } from '../../../protocol/splice.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { type Share, Slots } from '../../../src/base/fair.ts'
 import { backoff } from '../../../src/base/time.ts'
 import type { Context } from '../../../src/runtime/index.ts'

@@ -1,9 +1,10 @@
 /** Removes images that nothing uses, for operators, and finds digests for the scheduler. */
+
+import { INSPECTION_MS, type InspectImage } from '../../../protocol/agent/image-inspection.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import { INSPECTION_MS, type InspectImage } from '../../../protocol/image-inspection.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
 import type { ImagesPruned, PruneImages } from '../../../protocol/operator/images.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { contentDigest, pruneImages } from '../../../src/containers/images/index.ts'
 import type { Disk, Ports } from '../../../src/runtime/index.ts'
 import { newestImage } from '../../containers/index.ts'

@@ -4,20 +4,20 @@
  * volumes.
  */
 
-import { type Person, personOf } from '../../../protocol/audit.ts'
-import { decode, formatOf } from '../../../protocol/codec.ts'
-import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
-import { InspectImage, validateInspection } from '../../../protocol/image-inspection.ts'
-import type { Payload } from '../../../protocol/message.ts'
-import * as operator from '../../../protocol/operator/index.ts'
-import { err, ok, type Result } from '../../../protocol/result.ts'
-import { forPrincipalOf } from '../../../protocol/speaker.ts'
-import { subjects } from '../../../protocol/subjects.ts'
+import { type Person, personOf } from '../../../protocol/access/audit.ts'
+import { forPrincipalOf } from '../../../protocol/access/speaker.ts'
+import { InspectImage, validateInspection } from '../../../protocol/agent/image-inspection.ts'
 import {
   type VolumeCopyCall,
   validateVolumeCopyCall,
   volumeCopyCalls,
-} from '../../../protocol/volume-copies.ts'
+} from '../../../protocol/agent/volume-copies.ts'
+import { decode, formatOf } from '../../../protocol/encoding/codec.ts'
+import { errorReply, type Failure, fail } from '../../../protocol/errors.ts'
+import * as operator from '../../../protocol/operator/index.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
+import { subjects } from '../../../protocol/subjects.ts'
 import { directoryProof } from '../../../src/base/directory-proof.ts'
 import { Slots, wholeShare } from '../../../src/base/fair.ts'
 import { readUtf8OrEmpty } from '../../../src/runtime/disk-text.ts'

@@ -3,9 +3,9 @@
  * the task wrote. A part begins later than requested if the bytes before it are gone.
  */
 import { posix } from 'node:path'
+import { concat } from '../../../protocol/encoding/splice.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
-import { concat } from '../../../protocol/splice.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
 import {
   noteBytesMax,

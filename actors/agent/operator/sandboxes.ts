@@ -1,6 +1,7 @@
 /** Answers GET_SANDBOXES from the disk. */
-import type { Payload } from '../../../protocol/message.ts'
+
 import { type GetSandboxes, sandboxesListedMax } from '../../../protocol/operator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Disk } from '../../../src/runtime/index.ts'
 import { agentPath } from '../disk/paths.ts'
 import { type AgentState, agentId } from '../state.ts'

@@ -3,17 +3,17 @@
  * actors/containers/exec).
  */
 
-import { containerPath } from '../../../protocol/container-names.ts'
-import { type Failure, fail } from '../../../protocol/errors.ts'
-import type { AnyOf } from '../../../protocol/family.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
-import { err, ok, type Result } from '../../../protocol/result.ts'
+import { containerPath } from '../../../protocol/agent/container-names.ts'
 import type {
   OpenSession,
   ReadSession,
   sessionCalls,
   WriteSession,
-} from '../../../protocol/sessions.ts'
+} from '../../../protocol/agent/sessions.ts'
+import { type Failure, fail } from '../../../protocol/errors.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { AnyOf } from '../../../protocol/schemas/family.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { type ContainerId, idProblem } from '../../../protocol/v1/ids.ts'
 import { Slots } from '../../../src/base/fair.ts'
 import { backoff } from '../../../src/base/time.ts'

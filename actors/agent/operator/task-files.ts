@@ -3,16 +3,16 @@
  * sandbox of that task is accessible, whatever `..` and symbolic links say.
  */
 import { posix } from 'node:path'
-import type { ServeTaskFile } from '../../../protocol/agent.ts'
+import type { ServeTaskFile } from '../../../protocol/agent/index.ts'
 import { errorReply, type Failure, fail, failure } from '../../../protocol/errors.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import {
   type ListTaskFilesCall,
   type ReadTaskFileCall,
   requestIn,
   type TaskFileEntry,
-} from '../../../protocol/task-files.ts'
+} from '../../../protocol/scheduler/task-files.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
 import { encodeAnswer } from '../../../src/runtime/paging/index.ts'
 import { noRoom, shareOfLogin } from '../../../src/security/acl/owners.ts'

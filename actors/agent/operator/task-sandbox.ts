@@ -1,6 +1,6 @@
 /** Finds the sandbox of a framework's task, also one that has ended before the agent's last start. */
 import { posix } from 'node:path'
-import { isTaskContainerId, type TaskPlace } from '../../../protocol/task-files.ts'
+import { isTaskContainerId, type TaskPlace } from '../../../protocol/scheduler/task-files.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import { type Disk, DiskError } from '../../../src/runtime/index.ts'
 import { containerStatusOf } from '../../../src/sandbox/task.ts'

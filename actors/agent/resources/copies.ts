@@ -1,14 +1,14 @@
 /**
- * Copies of the contents of volumes, for the scheduler (protocol/volume-copies.ts). A helper reads
+ * Copies of the contents of volumes, for the scheduler (protocol/agent/volume-copies.ts). A helper reads
  * or writes them. New contents grow beside their volumes, and replace the old ones by a rename.
  */
 import { posix } from 'node:path'
+import { taskUser } from '../../../protocol/agent/task-user.ts'
+import type { OpenVolumes, VolumeCopyCall } from '../../../protocol/agent/volume-copies.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
-import { taskUser } from '../../../protocol/task-user.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
-import type { OpenVolumes, VolumeCopyCall } from '../../../protocol/volume-copies.ts'
 import { homeLabel } from '../../../protocol/work/index.ts'
 import {
   completePath,

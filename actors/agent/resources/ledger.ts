@@ -2,9 +2,9 @@
  * An agent's resources as data: what its flags give after all operations, and the operations
  * whose outcome is not acknowledged.
  */
-import type { ApplyOperation } from '../../../protocol/agent.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { ApplyOperation } from '../../../protocol/agent/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { OfferOperation, Operation } from '../../../protocol/v1/offer.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { defined } from '../../../src/base/defined.ts'
@@ -30,7 +30,7 @@ export interface Ledger {
   total: Resources
   /** All revocable resources; not part of `total`. */
   oversubscribed: Resources
-  /** Changes whenever the master may be wrong about `total`: see protocol/agent.ts. */
+  /** Changes whenever the master may be wrong about `total`: see protocol/agent/index.ts. */
   version: string
   /** The version in the last registration. */
   reportedVersion: string

@@ -8,8 +8,8 @@ import {
   type OperationReference,
   OperationUpdate,
   UpdateResources,
-} from '../../../protocol/agent.ts'
-import type { Payload } from '../../../protocol/message.ts'
+} from '../../../protocol/agent/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { backoff } from '../../../src/base/time.ts'
 import { hex, uuidBytes } from '../../../src/base/uuid.ts'

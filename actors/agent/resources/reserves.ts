@@ -7,9 +7,9 @@
  *     NAME-reserve/writers/ID      a link to the sandbox of each container that got the volume since
  */
 import { posix } from 'node:path'
-import { diskSpace } from '../../../protocol/disk-space.ts'
+import { diskSpace } from '../../../protocol/agent/disk-space.ts'
+import { reserveSuffix } from '../../../protocol/agent/volume-copies.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
-import { reserveSuffix } from '../../../protocol/volume-copies.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import { type Disk, DiskError, type Ports, type Random } from '../../../src/runtime/index.ts'

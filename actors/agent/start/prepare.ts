@@ -4,9 +4,9 @@
  */
 import { posix, resolve } from 'node:path'
 import { IsIPv4, IsIPv6 } from 'typebox/format'
+import { brokersFileBeside } from '../../../protocol/access/task-logins.ts'
 import { MesetaError } from '../../../protocol/errors.ts'
 import type { Result } from '../../../protocol/result.ts'
-import { brokersFileBeside } from '../../../protocol/task-logins.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { withoutCredentials } from '../../../src/adapters/nats/address.ts'

@@ -1,7 +1,8 @@
 /** Starts executors, and handles their messages and their ends. */
-import { ExecutorMessage, ExitedExecutor } from '../../../protocol/agent.ts'
-import type { ExecutorEnded, ExecutorSubscribed } from '../../../protocol/container.ts'
-import type { Payload } from '../../../protocol/message.ts'
+
+import type { ExecutorEnded, ExecutorSubscribed } from '../../../protocol/agent/container.ts'
+import { ExecutorMessage, ExitedExecutor } from '../../../protocol/agent/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { ExecutorId } from '../../../protocol/v1/ids.ts'
 import { enteredAt, isTerminal } from '../../../protocol/v1/status.ts'
 import { withoutCredentials } from '../../../src/adapters/nats/address.ts'

@@ -1,8 +1,9 @@
 /** Ends tasks, executors, frameworks and the agent itself on the master's orders. */
-import type { KillTask } from '../../../protocol/agent.ts'
-import { EndTask } from '../../../protocol/container.ts'
-import type { Payload } from '../../../protocol/message.ts'
-import { CleanUpStreams, ResumeUpdates } from '../../../protocol/updates.ts'
+
+import { EndTask } from '../../../protocol/agent/container.ts'
+import type { KillTask } from '../../../protocol/agent/index.ts'
+import { CleanUpStreams, ResumeUpdates } from '../../../protocol/agent/updates.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { KillPolicy } from '../../../protocol/v1/command.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { terminateFramework } from '../books.ts'

@@ -4,8 +4,8 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import type { RunTasks } from '../../../protocol/agent.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { RunTasks } from '../../../protocol/agent/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { clipped, excessText, ORDINARY_BYTES, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
 import type { ExecutorInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'

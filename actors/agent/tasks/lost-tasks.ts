@@ -5,8 +5,8 @@
  * shows which launches precede it, and it says nothing about later ones. For those the executor is
  * asked to subscribe again, with an event that follows the launch.
  */
-import type { ExecutorSubscribed } from '../../../protocol/container.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { ExecutorSubscribed } from '../../../protocol/agent/container.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { AgentState, AgentTask, Executor } from '../state.ts'
 import { event } from './orders.ts'

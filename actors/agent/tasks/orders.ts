@@ -1,6 +1,6 @@
 /** Messages from the agent to the actors of its executors. */
-import { EndExecutor, SendEvent } from '../../../protocol/container.ts'
-import type * as api from '../../../protocol/executor.ts'
+import { EndExecutor, SendEvent } from '../../../protocol/agent/container.ts'
+import type * as api from '../../../protocol/agent/executor.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { moveExecutor } from '../books.ts'
 import { isLive } from '../phases.ts'

@@ -2,9 +2,10 @@
  * Determines the final status of a task, with the states that its framework knows, and the most
  * important reason.
  */
-import type { TaskReference } from '../../../protocol/agent.ts'
-import type { ExecutorEnded } from '../../../protocol/container.ts'
-import type { Payload } from '../../../protocol/message.ts'
+
+import type { ExecutorEnded } from '../../../protocol/agent/container.ts'
+import type { TaskReference } from '../../../protocol/agent/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/framework.ts'
 import { isTerminal, type TaskState, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { hasCapability } from '../../executor/index.ts'

@@ -3,8 +3,8 @@
  * forgets the former task a moment later, when the acknowledgement is on disk. A command that needs
  * the id waits until then. The framework's later commands wait behind it, to keep their order.
  */
-import type { RunTasks } from '../../../protocol/agent.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { RunTasks } from '../../../protocol/agent/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { isLive } from '../phases.ts'
 import type { AgentState, HeldCommand } from '../state.ts'
 

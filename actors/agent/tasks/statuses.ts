@@ -2,9 +2,10 @@
  * Statuses of tasks: from executors and the agent itself into the durable streams, from there to
  * the master, and the schedulers' acknowledgements back.
  */
-import { StatusUpdate } from '../../../protocol/agent.ts'
-import { StatusTaken } from '../../../protocol/container.ts'
-import { AcknowledgeStream, StoreUpdate } from '../../../protocol/updates.ts'
+
+import { StatusTaken } from '../../../protocol/agent/container.ts'
+import { StatusUpdate } from '../../../protocol/agent/index.ts'
+import { AcknowledgeStream, StoreUpdate } from '../../../protocol/agent/updates.ts'
 import type { ContainerStatus } from '../../../protocol/v1/container.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { uuidBytes } from '../../../src/base/uuid.ts'

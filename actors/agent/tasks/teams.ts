@@ -1,6 +1,6 @@
 /** What the teams of the cluster mean for a launch. Pure. */
-import type { RunTasks } from '../../../protocol/agent.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { RunTasks } from '../../../protocol/agent/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { isInSubtree } from '../../../src/resources/index.ts'
 import {
   type Acls,

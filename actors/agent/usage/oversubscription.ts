@@ -2,7 +2,7 @@
  * Offers idle resources as revocable. At regular intervals the estimator determines the amount, the
  * master is told of changes, and the controller decides which revocable tasks must end.
  */
-import { UpdateOversubscribed } from '../../../protocol/agent.ts'
+import { UpdateOversubscribed } from '../../../protocol/agent/index.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import {
   add,

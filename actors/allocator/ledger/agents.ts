@@ -11,8 +11,8 @@
  *   other frameworks too.
  * - filter: a framework's wish not to be offered declined resources again for some seconds.
  */
-import type { AddAgents, UpdateAgent } from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { AddAgents, UpdateAgent } from '../../../protocol/allocator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { AgentCapabilityType } from '../../../protocol/v1/agent.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { equalAttributes, equals, resources } from '../../../src/resources/index.ts'

@@ -25,8 +25,12 @@
  * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
  */
 
-import { agentOfShare, type RecoverResources, type Share } from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import {
+  agentOfShare,
+  type RecoverResources,
+  type Share,
+} from '../../../protocol/allocator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { equals, merge, type Resources } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from '../bundles/bundle.ts'

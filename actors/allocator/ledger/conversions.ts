@@ -8,10 +8,10 @@
  * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
  *   ledger is the record of all holdings.
  */
-import type { Conversion, UpdateAllocation } from '../../../protocol/allocator.ts'
+import type { Conversion, UpdateAllocation } from '../../../protocol/allocator/index.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import {
   add,
   applyConversion,

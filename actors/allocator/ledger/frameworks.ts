@@ -15,7 +15,7 @@
  * - gang: tasks that are of use only if they all start together.
  */
 
-import type { FrameworkOptions, Share } from '../../../protocol/allocator.ts'
+import type { FrameworkOptions, Share } from '../../../protocol/allocator/index.ts'
 import type { Request } from '../../../protocol/v1/framework.ts'
 import { Chain } from '../../../src/base/chain.ts'
 import { resources } from '../../../src/resources/index.ts'

@@ -3,8 +3,8 @@
  * offer, which asks it to give the resources back. A framework has at most one pending inverse
  * offer for each agent. Nothing is taken away by force.
  */
-import type { InverseAllocation, UpdateInverseOffer } from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { InverseAllocation, UpdateInverseOffer } from '../../../protocol/allocator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Unavailability } from '../../../protocol/v1/ids.ts'
 import type { Cluster } from '../cluster.ts'
 import { refusalMs } from '../eligibility/filters.ts'

@@ -20,8 +20,8 @@
  *   resources.
  * - plan: room that a preemption is making for a demand, with the victims that must end for it.
  */
-import type { AcquireResources } from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { AcquireResources } from '../../../protocol/allocator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { merge } from '../../../src/resources/index.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { bundleOf } from '../bundles/bundle.ts'

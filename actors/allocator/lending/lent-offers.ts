@@ -15,7 +15,7 @@
  * - minimum: the least that an offer must contain, by default 0.01 CPUs or 32 MB of memory.
  * - filter: a framework's wish not to be offered declined resources again for some seconds.
  */
-import { LENT_OFFERS_MAX } from '../../../protocol/allocator.ts'
+import { LENT_OFFERS_MAX } from '../../../protocol/allocator/index.ts'
 import { type Bundle, EMPTY, Trait } from '../bundles/bundle.ts'
 import type { Cluster } from '../cluster.ts'
 import { isAllocatable, missingCapability, usableBy } from '../eligibility/eligibility.ts'

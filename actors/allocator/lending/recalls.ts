@@ -27,7 +27,7 @@
  *   24 s.
  * - gang: tasks that are of use only if they all start together.
  */
-import { EndProtection } from '../../../protocol/allocator.ts'
+import { EndProtection } from '../../../protocol/allocator/index.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger/ledger.ts'

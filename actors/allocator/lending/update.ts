@@ -20,7 +20,7 @@
  * - waiting client: a client that has lately asked for offers or launched, and has not declined
  *   many offers since. The opposite is an idle client.
  */
-import { EndProtection, RescindLent } from '../../../protocol/allocator.ts'
+import { EndProtection, RescindLent } from '../../../protocol/allocator/index.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { type Cluster, open } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'

@@ -14,7 +14,7 @@
  *   how to make room.
  * - workload: a service or a job. The tasks of a framework that names none count as one workload.
  */
-import type { ListedOccupant } from '../../../protocol/allocator-listing.ts'
+import type { ListedOccupant } from '../../../protocol/allocator/listing.ts'
 import { expectedRemaining } from '../../../src/base/remaining.ts'
 import { merge } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundles/bundle.ts'

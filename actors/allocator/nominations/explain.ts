@@ -12,7 +12,7 @@
  * - share: the largest fraction of any resource of the cluster that a role or client holds. By
  *   default, the smallest share for its weight is served first.
  */
-import type { Explanation } from '../../../protocol/offer-reasons.ts'
+import type { Explanation } from '../../../protocol/allocator/offer-reasons.ts'
 import { formatScalar, fromMillis } from '../../../src/resources/index.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'

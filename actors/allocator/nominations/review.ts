@@ -20,7 +20,7 @@
  *   time-out.
  * - displaced: another nomination has taken over a room, and its task has started there.
  */
-import { RescindEarlier } from '../../../protocol/allocator-nominations.ts'
+import { RescindEarlier } from '../../../protocol/allocator/nominations.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { shuffle } from '../draw.ts'

@@ -23,7 +23,7 @@
  * - preemptible: a task, an executor with its tasks, or a gang that may be killed.
  */
 
-import type { ListedUnit } from '../../../protocol/allocator-listing.ts'
+import type { ListedUnit } from '../../../protocol/allocator/listing.ts'
 import { add, merge, type Resources, sum } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundles/bundle.ts'
 import type { Cluster } from '../cluster.ts'

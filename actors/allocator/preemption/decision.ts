@@ -20,9 +20,9 @@
  * - owed: the tasks that fit into their role's guarantee or fair share.
  */
 
-import type { ListedUnit } from '../../../protocol/allocator-listing.ts'
-import type { Preempt } from '../../../protocol/allocator-preemption.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { ListedUnit } from '../../../protocol/allocator/listing.ts'
+import type { Preempt } from '../../../protocol/allocator/preemption.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent } from '../model.ts'
 import type { Demand } from '../requests/demand.ts'

@@ -12,7 +12,7 @@
  *   how to make room.
  */
 
-import type { Explanation } from '../../../protocol/offer-reasons.ts'
+import type { Explanation } from '../../../protocol/allocator/offer-reasons.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Agent, Client } from '../model.ts'
 import { waitingTasks } from '../requests/demands.ts'

@@ -13,7 +13,7 @@
  * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
  */
 
-import type { GangMember, ListedUnit } from '../../../protocol/allocator-listing.ts'
+import type { GangMember, ListedUnit } from '../../../protocol/allocator/listing.ts'
 import { merge, quantitiesOf } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf } from '../bundles/bundle.ts'
 import type { Cluster } from '../cluster.ts'

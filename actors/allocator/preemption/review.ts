@@ -17,8 +17,8 @@
  * - donor: a client whose role may have resources to spare for the demand.
  */
 
-import { Preempt } from '../../../protocol/allocator-preemption.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import { Preempt } from '../../../protocol/allocator/preemption.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { shuffle } from '../draw.ts'

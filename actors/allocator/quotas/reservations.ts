@@ -9,7 +9,7 @@
  * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
  *   each resource name, at the number of that name.
  */
-import type { Conversion, QuotaShortage } from '../../../protocol/allocator.ts'
+import type { Conversion, QuotaShortage } from '../../../protocol/allocator/index.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { isReserved, quantityMillis, reservationRole } from '../../../src/resources/index.ts'
 import type { Cluster } from '../cluster.ts'

@@ -24,15 +24,15 @@
  * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
  */
 
-import type { Explain } from '../../../protocol/allocator.ts'
-import { type Failure, fail } from '../../../protocol/errors.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
+import type { Explain } from '../../../protocol/allocator/index.ts'
 import {
   EXPLANATIONS_MAX,
   type Explanation,
   type OfferReason,
-} from '../../../protocol/offer-reasons.ts'
+} from '../../../protocol/allocator/offer-reasons.ts'
+import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
 import {
   formatQuantities,
   quantitiesOf,

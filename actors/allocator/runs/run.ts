@@ -28,7 +28,7 @@
  * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
  *   served.
  */
-import type { Share } from '../../../protocol/allocator.ts'
+import type { Share } from '../../../protocol/allocator/index.ts'
 import {
   add,
   filter,

@@ -23,8 +23,8 @@
  */
 
 import Type from 'typebox'
-import { Allocation, InverseAllocation } from '../../../protocol/allocator.ts'
-import { message } from '../../../protocol/message.ts'
+import { Allocation, InverseAllocation } from '../../../protocol/allocator/index.ts'
+import { message } from '../../../protocol/schemas/message.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Bundle } from '../bundles/bundle.ts'
 import { requestInverseOffers } from '../ledger/maintenance.ts'

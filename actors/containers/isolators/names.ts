@@ -1,6 +1,6 @@
 /** Lets a task resolve the names of services, through a resolv.conf of its own (src/names). It also tells the resolver about a container behind the bridge. */
 import { createHash } from 'node:crypto'
-import { domainOf } from '../../../protocol/domains.ts'
+import { domainOf } from '../../../protocol/network/domains.ts'
 import { err, ok } from '../../../protocol/result.ts'
 import {
   DOCKER_RESOLVER,

@@ -4,8 +4,9 @@
  *
  * A team cannot use containers of type DOCKER, and a Compose project does not. So they need no rules.
  */
+
+import { taskUser } from '../../../protocol/agent/task-user.ts'
 import { ok } from '../../../protocol/result.ts'
-import { taskUser } from '../../../protocol/task-user.ts'
 import {
   type Attachment,
   type LocalTask,

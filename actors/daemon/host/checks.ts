@@ -2,7 +2,7 @@
  * The daemon repeats the checks of its host, and tells the leading master of those that keep failing.
  * It does so through a server, because the agent may be what has failed. A host that works says nothing.
  */
-import { type FailedCheck, failedChecksMax } from '../../../protocol/host-checks.ts'
+import { type FailedCheck, failedChecksMax } from '../../../protocol/hosts/checks.ts'
 import { hasFailed, type Outcome } from '../../../src/host/checks/checks.ts'
 import type { Daemon } from '../../../src/host/daemon/context.ts'
 import { sendNotice } from '../../../src/host/files/notices.ts'

@@ -1,5 +1,5 @@
 /** The process of an agent or a proxy. Unlike the nodes of a server, it may use any broker. */
-import type { ServerList } from '../../../protocol/servers.ts'
+import type { ServerList } from '../../../protocol/hosts/servers.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Daemon } from '../../../src/host/daemon/context.ts'
 import type { NodeCommand, NodeLaunch } from '../../../src/host/files/programs.ts'

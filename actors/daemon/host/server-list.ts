@@ -1,6 +1,6 @@
 /** Keeps the host's list of servers up to date: for the next start of a node, for executors, and for commands. */
-import type { ServerList } from '../../../protocol/servers.ts'
-import { isLater } from '../../../protocol/servers.ts'
+import type { ServerList } from '../../../protocol/hosts/servers.ts'
+import { isLater } from '../../../protocol/hosts/servers.ts'
 import { isNoSpace } from '../../../src/adapters/storage/disk.ts'
 import type { Daemon } from '../../../src/host/daemon/context.ts'
 import { ProblemLog } from '../../../src/host/daemon/problem-log.ts'

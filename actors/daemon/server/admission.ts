@@ -1,6 +1,6 @@
 /** A server admits a host that presents a join token. */
-import type { Admission, JoinRequest } from '../../../protocol/servers.ts'
-import { serverPaths } from '../../../protocol/servers.ts'
+import type { Admission, JoinRequest } from '../../../protocol/hosts/servers.ts'
+import { serverPaths } from '../../../protocol/hosts/servers.ts'
 import { CommandError, codeOf } from '../../../src/base/command-error.ts'
 import { auditOnServer } from '../../../src/host/files/audit.ts'
 import { distribute, storeChange } from '../../../src/host/files/changes.ts'

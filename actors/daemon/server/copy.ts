@@ -3,9 +3,9 @@
  * forward, stay within one generation, and are applied one at a time.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { ServerList } from '../../../protocol/servers.ts'
-import { isLater } from '../../../protocol/servers.ts'
-import type { TaskLogin } from '../../../protocol/task-logins.ts'
+import type { TaskLogin } from '../../../protocol/access/task-logins.ts'
+import type { ServerList } from '../../../protocol/hosts/servers.ts'
+import { isLater } from '../../../protocol/hosts/servers.ts'
 import type { FileOwner } from '../../../src/adapters/storage/sync-files.ts'
 import { inOrder } from '../../../src/base/in-order.ts'
 import { invariant } from '../../../src/base/invariant.ts'

@@ -1,6 +1,6 @@
 /** Keeps a server's copy of the authority level with the other servers, and with the replicated state. */
 
-import { isLater, serverPaths } from '../../../protocol/servers.ts'
+import { isLater, serverPaths } from '../../../protocol/hosts/servers.ts'
 import { sleepUnless } from '../../../src/base/time.ts'
 import { ProblemLog } from '../../../src/host/daemon/problem-log.ts'
 import { addressProblem, forgetPeers } from '../../../src/host/files/new-address.ts'

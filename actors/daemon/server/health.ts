@@ -1,11 +1,11 @@
 /** Reports to the leading master what only a server can see: the others' ports, its address and its disk. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Reply } from '../../../protocol/message.ts'
 import {
   type HealthReport,
   ReportHealth,
   type ServerView,
 } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { clockOffset } from '../../../src/base/clock-offset.ts'
 import { sleepUnless } from '../../../src/base/time.ts'
 import type { BrokerClient } from '../../../src/host/daemon/context.ts'

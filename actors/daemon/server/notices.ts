@@ -1,8 +1,8 @@
 /** A server takes the signed notice of a host that has moved or left, or whose checks fail. */
-import type { NoticeAnswer } from '../../../protocol/hosts.ts'
-import { HostNotice, signedPart } from '../../../protocol/hosts.ts'
-import { checker } from '../../../protocol/message.ts'
+import type { NoticeAnswer } from '../../../protocol/hosts/index.ts'
+import { HostNotice, signedPart } from '../../../protocol/hosts/index.ts'
 import { ReportHealth } from '../../../protocol/operator/index.ts'
+import { checker } from '../../../protocol/schemas/message.ts'
 import { CommandError } from '../../../src/base/command-error.ts'
 import { auditOnServer } from '../../../src/host/files/audit.ts'
 import { changeShared } from '../../../src/host/files/changes.ts'

@@ -1,5 +1,5 @@
 /** The broker and the four nodes of a server. Once started, each restarts when it dies or hangs. */
-import type { TaskLogin } from '../../../protocol/task-logins.ts'
+import type { TaskLogin } from '../../../protocol/access/task-logins.ts'
 import type { FileOwner } from '../../../src/adapters/storage/sync-files.ts'
 import type { Daemon } from '../../../src/host/daemon/context.ts'
 import type { ServerFile } from '../../../src/host/files/host.ts'

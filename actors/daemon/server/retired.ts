@@ -1,6 +1,6 @@
 /** What is left of a server that a restore has replaced: it tells any client who its successors are. */
-import type { Notice } from '../../../protocol/servers.ts'
-import { isLater, serverPaths } from '../../../protocol/servers.ts'
+import type { Notice } from '../../../protocol/hosts/servers.ts'
+import { isLater, serverPaths } from '../../../protocol/hosts/servers.ts'
 import { CommandError } from '../../../src/base/command-error.ts'
 import type { Daemon } from '../../../src/host/daemon/context.ts'
 import { answerNotices } from '../../../src/host/files/generations.ts'

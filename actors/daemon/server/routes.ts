@@ -1,7 +1,8 @@
 /** The HTTPS routes of a server, for hosts that join, for agents and for the other servers. */
-import { checker } from '../../../protocol/message.ts'
-import { isLater, JoinRequest, serverPaths } from '../../../protocol/servers.ts'
-import { VALUE_BYTES_MAX } from '../../../protocol/state.ts'
+
+import { isLater, JoinRequest, serverPaths } from '../../../protocol/hosts/servers.ts'
+import { checker } from '../../../protocol/schemas/message.ts'
+import { VALUE_BYTES_MAX } from '../../../protocol/state/index.ts'
 import { CommandError, codeOf } from '../../../src/base/command-error.ts'
 import { answerNotices } from '../../../src/host/files/generations.ts'
 import type { HttpsRequest, Responder } from '../../../src/host/ports/https.ts'

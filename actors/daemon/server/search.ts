@@ -1,5 +1,5 @@
 /** How a server looks for other generations of its cluster. docs/internals/servers.md has the rules. */
-import type { Notice } from '../../../protocol/servers.ts'
+import type { Notice } from '../../../protocol/hosts/servers.ts'
 import type { Daemon } from '../../../src/host/daemon/context.ts'
 import { ProblemLog } from '../../../src/host/daemon/problem-log.ts'
 import { changeShared } from '../../../src/host/files/changes.ts'

@@ -1,10 +1,11 @@
 /**
- * Keeps a server's broker supplied with the logins of running tasks (protocol/task-logins.ts).
+ * Keeps a server's broker supplied with the logins of running tasks (protocol/access/task-logins.ts).
  * While no scheduler answers, the broker keeps the logins that it has.
  */
-import type { Reply } from '../../../protocol/message.ts'
-import type { LoginsRevision, TaskLogin } from '../../../protocol/task-logins.ts'
-import { GetTaskLogins, loginsHoldMs } from '../../../protocol/task-logins.ts'
+
+import type { LoginsRevision, TaskLogin } from '../../../protocol/access/task-logins.ts'
+import { GetTaskLogins, loginsHoldMs } from '../../../protocol/access/task-logins.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { leaseMs } from '../../../protocol/work/logins.ts'
 import { sleepUnless } from '../../../src/base/time.ts'
 import type { BrokerClient } from '../../../src/host/daemon/context.ts'

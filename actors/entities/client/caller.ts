@@ -19,9 +19,9 @@ import {
   TIMEOUT_MS_MAX,
   WATCH,
   WATCH_HOLD_MS,
-} from '../../../protocol/entities.ts'
+} from '../../../protocol/entities/index.ts'
 import { advice, type Details } from '../../../protocol/errors.ts'
-import type { Message } from '../../../protocol/message.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import {
   type AskError,
   CallError,

@@ -6,6 +6,8 @@
  * host of an entity, and a `Caller`, which sends and repeats the requests. A *label* is the name of
  * a type of entity.
  */
+
+import { ReadHistory } from '../../../protocol/entities/history.ts'
 import {
   COUNT,
   DescribeHost,
@@ -15,9 +17,8 @@ import {
   ListEntities,
   PingCaller,
   REMOVE,
-} from '../../../protocol/entities.ts'
-import { ReadHistory } from '../../../protocol/entity-history.ts'
-import type { Message } from '../../../protocol/message.ts'
+} from '../../../protocol/entities/index.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import { defined } from '../../../src/base/defined.ts'
 import {
   type Actors,

@@ -7,7 +7,7 @@
  * *broker* is the NATS server that carries the cluster's messages.
  */
 
-import type { Message } from '../../../protocol/message.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import { type ActorsConnectOptions, connectActors } from '../../../src/framework/asking.ts'
 import type { EntityType } from '../define/definition.ts'
 import type { MachineType, Signature } from '../define/plain-types.ts'

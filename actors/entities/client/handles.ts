@@ -6,9 +6,10 @@
  * shows to callers. A *plain machine* is an XState machine whose events are its messages. The
  * *path* of a state names the state with its parents, as in `open.unpaid`.
  */
-import type { EntityPage } from '../../../protocol/entities.ts'
-import type { EntityHistory } from '../../../protocol/entity-history.ts'
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+
+import type { EntityHistory } from '../../../protocol/entities/history.ts'
+import type { EntityPage } from '../../../protocol/entities/index.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import type { CallError } from '../../../src/runtime/index.ts'
 import type { EntityRequestOptions, EntityType } from '../define/definition.ts'
 import type {

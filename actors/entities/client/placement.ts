@@ -15,8 +15,8 @@
  * reverted (host/trial.ts).
  */
 import { crc32 } from 'node:zlib'
-import { DescribeHost, type EntityAddress } from '../../../protocol/entities.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
+import { DescribeHost, type EntityAddress } from '../../../protocol/entities/index.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { type Context, type GroupChanged, type Pid, parsePid } from '../../../src/runtime/index.ts'
 import { nameOf } from '../store/record.ts'
 

@@ -2,7 +2,7 @@
  * The tracing spans of a caller's requests to entities. A node makes spans only if it has the
  * option `tracing`. Guide: docs/develop/tracing.md.
  */
-import { type EntityAddress, WATCH } from '../../../protocol/entities.ts'
+import { type EntityAddress, WATCH } from '../../../protocol/entities/index.ts'
 import type {
   Context,
   Span,

@@ -11,7 +11,7 @@
  * `INSPECT` reads an entity without a turn. It succeeds even if the state cannot be read, and then
  * has a `problem`.
  */
-import { INSPECT } from '../../../protocol/entities.ts'
+import { INSPECT } from '../../../protocol/entities/index.ts'
 import type { Details } from '../../../protocol/errors.ts'
 import type { Outcome } from '../../../src/runtime/index.ts'
 import type { Inspection } from '../host/inspection.ts'

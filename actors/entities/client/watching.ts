@@ -17,7 +17,7 @@ import {
   WATCH,
   WATCH_HOLD_MS,
   type WatchAnswer,
-} from '../../../protocol/entities.ts'
+} from '../../../protocol/entities/index.ts'
 import { failure } from '../../../protocol/errors.ts'
 import { CallError } from '../../../src/runtime/index.ts'
 import { decodeData } from '../store/data.ts'

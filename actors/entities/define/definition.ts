@@ -9,8 +9,8 @@
  */
 import type { TSchema } from 'typebox'
 import type { AnyStateMachine, SnapshotFrom } from 'xstate'
-import type { EntityAddress } from '../../../protocol/entities.ts'
-import type { Message, Payload, Received, Reply } from '../../../protocol/message.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
+import type { Message, Payload, Received, Reply } from '../../../protocol/schemas/message.ts'
 import type { NoPromise } from '../../../src/runtime/actor/behaviour.ts'
 import type { AskError, LogLevel, Pid, Random } from '../../../src/runtime/index.ts'
 

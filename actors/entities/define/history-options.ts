@@ -5,7 +5,7 @@
  * Example: `{ history: 50, historyBodies: ['PAY'] }` keeps the last 50 turns. Turns for `PAY` keep
  * the body of their message, and other turns keep none, because a body may hold personal data.
  */
-import { HISTORY_LENGTH_MAX } from '../../../protocol/entity-history.ts'
+import { HISTORY_LENGTH_MAX } from '../../../protocol/entities/history.ts'
 import type { TypeOptions } from './definition.ts'
 import type { Hosted } from './turn.ts'
 

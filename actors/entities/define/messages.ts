@@ -12,8 +12,8 @@
  * - A `CLOSE` that version 1 has stamped goes through `addReason` before version 3 takes it.
  */
 import { format } from 'node:util'
-import type { EntityAddress } from '../../../protocol/entities.ts'
-import type { Message, ParsingMessage } from '../../../protocol/message.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
+import type { Message, ParsingMessage } from '../../../protocol/schemas/message.ts'
 import { encodeBody, encodeData } from '../store/data.ts'
 import type { MessageMigrations } from './definition.ts'
 

@@ -10,8 +10,8 @@
  * callers send, and an *output*, which the machine gets. The two differ if the schema has defaults.
  */
 import type { TSchema } from 'typebox'
-import type { Message } from '../../../protocol/message.ts'
-import type { InputOf, OutputOf } from '../../../protocol/standard-schema.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
+import type { InputOf, OutputOf } from '../../../protocol/schemas/standard-schema.ts'
 import type {
   EntityRequestOptions,
   EntityType,

@@ -8,10 +8,10 @@
  */
 import Type, { type TSchema } from 'typebox'
 import type { AnyStateMachine } from 'xstate'
-import { CREATE } from '../../../protocol/entities.ts'
-import { isObject } from '../../../protocol/is-object.ts'
-import { type Message, message, type ParsingMessage } from '../../../protocol/message.ts'
+import { CREATE } from '../../../protocol/entities/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
+import { type Message, message, type ParsingMessage } from '../../../protocol/schemas/message.ts'
 import { nameOf } from '../store/record.ts'
 import type { Event } from '../xstate/internals.ts'
 import type { Dialect } from '../xstate/machine.ts'

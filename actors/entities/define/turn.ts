@@ -12,8 +12,8 @@
  */
 import type { TSchema } from 'typebox'
 import type { AnyStateMachine } from 'xstate'
-import type { EntityAddress } from '../../../protocol/entities.ts'
-import { type Check, checker, type Message } from '../../../protocol/message.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
+import { type Check, checker, type Message } from '../../../protocol/schemas/message.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { Admission } from '../../../src/runtime/actor/accepted.ts'

@@ -7,7 +7,7 @@
  * Mail is the messages between entities that wait in the replicated state, which is the store that
  * holds all entities. A record is the variable in that store that holds one entity.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import type { Pid } from '../../../src/runtime/index.ts'
 import type { Placement } from '../client/placement.ts'
 import type { JobOwner } from '../jobs/owner.ts'

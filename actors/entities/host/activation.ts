@@ -19,7 +19,13 @@
  * expects version 7, and fails. Node 2 drops its copy, and that copy's callers ask again.
  */
 
-import { type EntityAddress, ERASE, INSPECT, RETRY, WATCH } from '../../../protocol/entities.ts'
+import {
+  type EntityAddress,
+  ERASE,
+  INSPECT,
+  RETRY,
+  WATCH,
+} from '../../../protocol/entities/index.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import type { AskError } from '../../../src/runtime/index.ts'
 import type { InvocationEvent, Turn } from '../define/turn.ts'

@@ -3,7 +3,7 @@
  * A host runs the entities of one node. A commit stores the turns of an entity in its record. The
  * owner of an entity is the node to which the placement assigns the entity.
  */
-import { EntityChanged } from '../../../protocol/entities.ts'
+import { EntityChanged } from '../../../protocol/entities/index.ts'
 import type { ActivationHost } from './activation-host.ts'
 import type { Deliveries } from './deliveries.ts'
 import { troublesOf } from './inspection.ts'

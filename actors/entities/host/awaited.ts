@@ -6,7 +6,7 @@
  * The snapshot is a tree of child actors. A child that stands for an invocation has a `run`: the id
  * that the invocation keeps through all its attempts.
  */
-import type { AwaitedPromise } from '../../../protocol/entity-history.ts'
+import type { AwaitedPromise } from '../../../protocol/entities/history.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { JobOwner } from '../jobs/owner.ts'
 import { jobOf } from '../store/jobs.ts'

@@ -12,7 +12,7 @@
  * Example: a caller has 4 unreceived answers of 1 MiB, so its fifth request is turned away. Once
  * the caller has answered the ping that followed those answers, its requests are taken again.
  */
-import { PingCaller } from '../../../protocol/entities.ts'
+import { PingCaller } from '../../../protocol/entities/index.ts'
 import { failure } from '../../../protocol/errors.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { AskError, Context, Pid } from '../../../src/runtime/index.ts'

@@ -15,8 +15,8 @@
  * A crash counts only for the code that had the crash, because other code may have the fix. An
  * entity that is set aside under version 3 of its service runs again under version 4.
  */
-import { pack, unpack } from '../../../protocol/codec.ts'
-import { FetchVariable, StoreVariable } from '../../../protocol/state.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
+import { FetchVariable, StoreVariable } from '../../../protocol/state/index.ts'
 import type { Pid } from '../../../src/runtime/index.ts'
 import type { CrashNote } from '../../../src/runtime/ports.ts'
 import { reasonOf } from '../define/messages.ts'

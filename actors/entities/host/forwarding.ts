@@ -11,7 +11,7 @@
  * So it does not matter why a caller has chosen the node on trial. For example, a caller may take
  * it for the node's former process.
  */
-import { AskEntity } from '../../../protocol/entities.ts'
+import { AskEntity } from '../../../protocol/entities/index.ts'
 import { failure } from '../../../protocol/errors.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { AskError, Context, Outcome } from '../../../src/runtime/index.ts'

@@ -24,8 +24,8 @@ import {
   MailStored,
   PingCaller,
   RefreshStuck,
-} from '../../../protocol/entities.ts'
-import { LocateState } from '../../../protocol/state.ts'
+} from '../../../protocol/entities/index.ts'
+import { LocateState } from '../../../protocol/state/index.ts'
 import { MeasureEntities } from '../../../protocol/work/entity-metrics.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import {

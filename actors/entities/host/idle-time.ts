@@ -12,7 +12,7 @@
  * promise or callback that an entity has started. It waits if its author has limited how many run
  * at once, or start in a second. A `SweepHost` is the part of the host that the polls use.
  */
-import { ListVariables } from '../../../protocol/state.ts'
+import { ListVariables } from '../../../protocol/state/index.ts'
 import { QUEUE_PREFIX } from '../store/queue.ts'
 import { DUE_PREFIX } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'

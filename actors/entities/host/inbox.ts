@@ -13,7 +13,7 @@
  *   This begins only when a request has timed out. Until then requests keep their order, so that a
  *   burst of 4 s with a time-out of 5 s is answered in full, whatever arrives after it.
  */
-import { ERASE } from '../../../protocol/entities.ts'
+import { ERASE } from '../../../protocol/entities/index.ts'
 import type { InvocationEvent } from '../define/turn.ts'
 import type { Attempt } from '../store/receipts.ts'
 import type { Mail } from './mailbox.ts'

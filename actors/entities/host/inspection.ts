@@ -9,7 +9,7 @@
  * node.
  */
 
-import type { AwaitedPromise } from '../../../protocol/entity-history.ts'
+import type { AwaitedPromise } from '../../../protocol/entities/history.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { JobOwner } from '../jobs/owner.ts'
 import { decodeData } from '../store/data.ts'

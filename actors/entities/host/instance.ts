@@ -16,7 +16,7 @@
  *   and waits until the machine enters a state that takes it.
  * - An invocation is a promise, callback or observable of a machine, and a run is its id.
  */
-import { CREATE, DISCARD, type EntityAddress, REMOVE } from '../../../protocol/entities.ts'
+import { CREATE, DISCARD, type EntityAddress, REMOVE } from '../../../protocol/entities/index.ts'
 import { failure } from '../../../protocol/errors.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { AskError } from '../../../src/runtime/index.ts'

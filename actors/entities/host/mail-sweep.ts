@@ -10,7 +10,7 @@
  * messages to try now, reads those messages, and delivers them. A *held* message is one that was
  * tried and must stay in its variable for now (mailbox.ts).
  */
-import { FetchVariables, ListVariables } from '../../../protocol/state.ts'
+import { FetchVariables, ListVariables } from '../../../protocol/state/index.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { MAIL_PREFIX, mailboxOf, nameOf, receiverOfMail, VALUE_IS_LOST } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'

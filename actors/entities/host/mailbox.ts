@@ -11,7 +11,7 @@
  * that true, holds end only in `select`, and then all at once. If messages 1 and 2 are held and
  * only the hold of 2 ended, 2 could overtake 1.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import { sentMsOfMail } from '../store/record.ts'
 import { backoffMs } from './attempts.ts'
 

@@ -10,7 +10,7 @@
  *
  * A `Change` collects what the entity's next commit writes.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import type { Hosted, Turn, TurnEnvironment } from '../define/turn.ts'
 import { type Change, EXCESS } from '../store/change.ts'
 import { type GivenUpName, isLive } from '../store/given-up.ts'

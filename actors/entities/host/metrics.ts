@@ -13,8 +13,8 @@
  * node B. If A has `order/*`, A reports 12 and B reports 3, which gives 15.
  */
 import { resolve } from 'node:path'
-import type { EntityAddress } from '../../../protocol/entities.ts'
-import { ListVariables, LocateState } from '../../../protocol/state.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
+import { ListVariables, LocateState } from '../../../protocol/state/index.ts'
 import {
   ENTITY_METRICS_FILE,
   METERED_TYPES_MAX,

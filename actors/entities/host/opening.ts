@@ -6,7 +6,7 @@
  * Opening stores nothing. An entity that cannot be opened still gets an instance, whose `problem`
  * says why the entity takes no messages.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import { failure } from '../../../protocol/errors.ts'
 import { bytesOf, STATE_BYTES_MAX, type Turn, type TurnEnvironment } from '../define/turn.ts'
 import type { Change } from '../store/change.ts'

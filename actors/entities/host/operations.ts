@@ -9,7 +9,7 @@
  *   wait the 256 s until its next attempt.
  * - `DISCARD` drops the one waiting message whose id is the body, and answers whether it was there.
  */
-import { DISCARD, ERASE, REMOVE, RETRY } from '../../../protocol/entities.ts'
+import { DISCARD, ERASE, REMOVE, RETRY } from '../../../protocol/entities/index.ts'
 import type { Turn } from '../define/turn.ts'
 import { messageIdOf } from '../store/record.ts'
 

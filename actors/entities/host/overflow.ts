@@ -16,7 +16,7 @@ import {
   FetchVariables,
   ListVariables,
   type Room,
-} from '../../../protocol/state.ts'
+} from '../../../protocol/state/index.ts'
 import { counted } from '../../../src/base/counted.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Placement } from '../client/placement.ts'

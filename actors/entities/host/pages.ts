@@ -7,24 +7,25 @@
  * the host asks the entities as an ordinary caller does, so the entities may be on other nodes.
  * Lists and texts are cut, so that a large entity still gives a small answer.
  */
-import {
-  COUNT,
-  type EntityAddress,
-  type EntityPage,
-  INSPECT,
-  ListEntities,
-} from '../../../protocol/entities.ts'
+
+import { toJson } from '../../../protocol/encoding/json.ts'
 import {
   absenceOf,
   type EntityHistory,
   FindSent,
   ListHolders,
   ReadHistory,
-} from '../../../protocol/entity-history.ts'
-import { ListGivenUp, ShowEntity, ShowType } from '../../../protocol/entity-pages.ts'
-import { toJson } from '../../../protocol/json.ts'
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import { FetchVariables, ListVariables } from '../../../protocol/state.ts'
+} from '../../../protocol/entities/history.ts'
+import {
+  COUNT,
+  type EntityAddress,
+  type EntityPage,
+  INSPECT,
+  ListEntities,
+} from '../../../protocol/entities/index.ts'
+import { ListGivenUp, ShowEntity, ShowType } from '../../../protocol/entities/pages.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
+import { FetchVariables, ListVariables } from '../../../protocol/state/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { jsonOf } from '../../../src/base/json-of.ts'
 import { CallError } from '../../../src/runtime/index.ts'

@@ -8,11 +8,12 @@
  * name ends in `TIME/ID`, where TIME says since when. Listing by state and counting read only the
  * index.
  */
-import { COUNT, type EntityPage, ListEntities } from '../../../protocol/entities.ts'
-import { absenceOf, type EntityHistory, ReadHistory } from '../../../protocol/entity-history.ts'
+
+import { absenceOf, type EntityHistory, ReadHistory } from '../../../protocol/entities/history.ts'
+import { COUNT, type EntityPage, ListEntities } from '../../../protocol/entities/index.ts'
 import { failure } from '../../../protocol/errors.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
-import { ListVariables } from '../../../protocol/state.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
+import { ListVariables } from '../../../protocol/state/index.ts'
 import type { Context, Outcome, Pid, ReplyTo } from '../../../src/runtime/index.ts'
 import { reasonOf } from '../define/messages.ts'
 import type { Hosted } from '../define/turn.ts'

@@ -14,8 +14,8 @@
  * - It removes expired *old answers*: stored answers that contain a copy of an earlier state. Data
  *   that an entity has deleted must leave the disks within the option `purgeMs`.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
-import { FetchVariables } from '../../../protocol/state.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
+import { FetchVariables } from '../../../protocol/state/index.ts'
 import type { AskError } from '../../../src/runtime/index.ts'
 import type { Hosted } from '../define/turn.ts'
 import { hasOldAnswers, withoutExpired } from '../store/old-answers.ts'

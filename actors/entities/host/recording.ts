@@ -10,7 +10,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { crc32 } from 'node:zlib'
-import { type HistoryEntry, historyCauses } from '../../../protocol/entity-history.ts'
+import { type HistoryEntry, historyCauses } from '../../../protocol/entities/history.ts'
 import { type MessageEvent, reasonOf } from '../define/messages.ts'
 import type { Hosted, Turn, TurnEnvironment } from '../define/turn.ts'
 import type { Change } from '../store/change.ts'

@@ -17,7 +17,7 @@
  * release and a new machine together. That machine must retime. The variable then holds `earlier`,
  * which differs from all code.
  */
-import { CommitVariables, FetchVariable, FetchVariables } from '../../../protocol/state.ts'
+import { CommitVariables, FetchVariable, FetchVariables } from '../../../protocol/state/index.ts'
 import { HAS_NEW_PROGRAM } from '../../../protocol/work/entity-versions.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Hosted } from '../define/turn.ts'

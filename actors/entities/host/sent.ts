@@ -13,15 +13,16 @@
  *
  * A *gap* is a sentence that tells the user why the result may be incomplete.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+
 import {
   type FindSent,
   ListHolders,
   SENT_LISTED_MAX,
   type SentMessage,
-} from '../../../protocol/entity-history.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
-import { FetchVariables, ListVariables } from '../../../protocol/state.ts'
+} from '../../../protocol/entities/history.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
+import { FetchVariables, ListVariables } from '../../../protocol/state/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { type Context, type Outcome, type Pid, parsePid } from '../../../src/runtime/index.ts'
 import type { Placement } from '../client/placement.ts'

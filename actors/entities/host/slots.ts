@@ -13,7 +13,7 @@
  * A ticket goes from `waiting` to `holding` and `unstarted` (`#fill`), leaves `unstarted` when its
  * invocation starts (`#pace`), and leaves `holding` when the invocation ends (`end`).
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { SortedNames } from '../../state/index.ts'
 import type { Hosted } from '../define/turn.ts'

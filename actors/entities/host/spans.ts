@@ -15,7 +15,7 @@
  * A span's name contains the entity's type but never its id, because tracing tools group spans by
  * name.
  */
-import { type EntityAddress, INSPECT, WATCH } from '../../../protocol/entities.ts'
+import { type EntityAddress, INSPECT, WATCH } from '../../../protocol/entities/index.ts'
 import type {
   Outcome,
   Pid,

@@ -8,8 +8,8 @@
  * mail-sweep.ts and record-sweep.ts have the other two. Every host lists all names, and acts only
  * on the names of its own entities.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
-import { ListVariables } from '../../../protocol/state.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
+import { ListVariables } from '../../../protocol/state/index.ts'
 import { QUEUE_END, QUEUE_PREFIX } from '../store/queue.ts'
 import { DUE_PREFIX, dueName, receiverOfDue } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'

@@ -7,7 +7,7 @@
  * by calling `finishing` or `failed`. Turns are synchronous, so one set of fields serves all
  * entities.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import type { Context, Pid, Span } from '../../../src/runtime/index.ts'
 import { tracingOf } from '../../../src/runtime/tracing/actor-tracing.ts'
 import type { Hosted, Turn, TurnObserver } from '../define/turn.ts'

@@ -18,8 +18,8 @@
  * the second fails.
  */
 import { resolve } from 'node:path'
-import type { EntityAddress } from '../../../protocol/entities.ts'
-import { FetchVariable, RESTORING, STATE_NODES } from '../../../protocol/state.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
+import { FetchVariable, RESTORING, STATE_NODES } from '../../../protocol/state/index.ts'
 import { HEALTHY_MARK, ON_TRIAL } from '../../../protocol/work/entity-versions.ts'
 import type { Pid } from '../../../src/runtime/index.ts'
 import type { EntityRecord } from '../store/record.ts'

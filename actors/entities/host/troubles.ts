@@ -10,7 +10,7 @@
  * This file also remembers the *holders*: the entities whose records hold deferred or failing
  * messages. All of this is only in memory. After a restart, record-sweep.ts finds it again.
  */
-import type { EntityAddress, Stuck, Trouble } from '../../../protocol/entities.ts'
+import type { EntityAddress, Stuck, Trouble } from '../../../protocol/entities/index.ts'
 import { discardedKey } from '../../../protocol/work/problems.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { reportProblems } from '../../state/index.ts'

@@ -13,7 +13,7 @@
  * The node takes only entities of its later *share*: the entities that it will host once it is
  * healthy. So a health check that passes during the trial also passes afterwards.
  */
-import { type EntityAddress, ListStuck, type Stuck } from '../../../protocol/entities.ts'
+import { type EntityAddress, ListStuck, type Stuck } from '../../../protocol/entities/index.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import type { Placement } from '../client/placement.ts'
 import { nameOf } from '../store/record.ts'

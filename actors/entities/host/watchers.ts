@@ -12,7 +12,7 @@
  * successful commit, even an empty one, proves that the copy is current. A poll is answered only
  * once it is *proven* in that way, so a watcher never goes back from revision 12 to revision 10.
  */
-import { type Observation, WATCH_HOLD_MS } from '../../../protocol/entities.ts'
+import { type Observation, WATCH_HOLD_MS } from '../../../protocol/entities/index.ts'
 import { failure } from '../../../protocol/errors.ts'
 import type { AskError, Context } from '../../../src/runtime/index.ts'
 import { reasonOf } from '../define/messages.ts'

@@ -7,8 +7,8 @@
  * component of its own, and is rewritten in JSON Schema 2020-12, which OpenAPI 3.1 uses.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { Fields } from '../../../protocol/checkable.ts'
-import { isStandard, jsonSchemaOf } from '../../../protocol/standard-schema.ts'
+import type { Fields } from '../../../protocol/schemas/checkable.ts'
+import { isStandard, jsonSchemaOf } from '../../../protocol/schemas/standard-schema.ts'
 import { splitSchema } from '../define/schemas/references.ts'
 
 const PREFIX = '#/components/schemas/'

@@ -16,8 +16,8 @@
  * Each of these requests passes the application's `authorize` before it reaches an entity.
  */
 import { createHash } from 'node:crypto'
-import { TIMEOUT_MS_MAX } from '../../../protocol/entities.ts'
-import type { Message } from '../../../protocol/message.ts'
+import { TIMEOUT_MS_MAX } from '../../../protocol/entities/index.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
 import { CallError, type Clock, type Tracer } from '../../../src/runtime/index.ts'
 import { type MayTrace, TRACER } from '../client/spans.ts'

@@ -4,8 +4,8 @@
  * names only what the routes publish: a route with `send: ['PAY']` does not reveal that its type
  * also takes REFUND.
  */
-import { EntityHistory } from '../../../protocol/entity-history.ts'
-import type { Message } from '../../../protocol/message.ts'
+import { EntityHistory } from '../../../protocol/entities/history.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import { Components } from './components.ts'
 import type { EntityHandlerOptions } from './options.ts'
 import { KEY_LENGTH_MAX } from './requests.ts'

@@ -3,8 +3,9 @@
  * (RFC 9457). A client learns the cause of its own mistakes (4xx). The cause of a failure of the
  * server (5xx) goes only to the application's `onError`.
  */
+
+import { toJson } from '../../../protocol/encoding/json.ts'
 import { errors } from '../../../protocol/errors.ts'
-import { toJson } from '../../../protocol/json.ts'
 import { jsonOf } from '../../../src/base/json-of.ts'
 import { CallError } from '../../../src/runtime/index.ts'
 import type { EntityHandlerOptions } from './options.ts'

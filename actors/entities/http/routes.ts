@@ -8,9 +8,9 @@
  * of the state that a type lets clients see.
  */
 import type { TSchema } from 'typebox'
-import { isFullyChecked } from '../../../protocol/checkable.ts'
-import { CREATE } from '../../../protocol/entities.ts'
-import type { Message } from '../../../protocol/message.ts'
+import { CREATE } from '../../../protocol/entities/index.ts'
+import { isFullyChecked } from '../../../protocol/schemas/checkable.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import type { MessageSetWith, WithHistory } from '../client/handles.ts'
 import type { Hosted } from '../define/turn.ts'
 import { emittedTypes } from '../xstate/outline.ts'

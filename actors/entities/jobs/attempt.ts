@@ -6,7 +6,7 @@
  * It holds nothing that the record lacks. So it may be stopped at any time, and another one, on any
  * node, goes on from the record.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import type { Submission } from '../../../protocol/work/index.ts'
 import { parseRunId } from '../../../protocol/work/run-ids.ts'
 import type { Context, Span } from '../../../src/runtime/index.ts'

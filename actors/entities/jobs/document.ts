@@ -1,5 +1,5 @@
 /** Turns what the function of `fromJob` has returned into a document, and the files that it needs. */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import { CHUNK_BYTES, SendFile } from '../../../protocol/work/files.ts'
 import { CallError } from '../../../src/runtime/index.ts'
 import { type JobInput, type ReadJob, readJobInput } from '../../../src/workloads/job-input.ts'

@@ -1,6 +1,6 @@
 /** What `onDone` or `onError` gets for a run that has ended. */
 import { FollowFile, ListFiles } from '../../../protocol/operator/index.ts'
-import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
+import { GetScheduler } from '../../../protocol/work/identity.ts'
 import { GetRunTasks, type RunTask, type Submission } from '../../../protocol/work/index.ts'
 import { parseRunId } from '../../../protocol/work/run-ids.ts'
 import { CallError } from '../../../src/runtime/index.ts'

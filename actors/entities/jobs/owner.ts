@@ -10,7 +10,7 @@
  * Nothing here is stored. A node that gains entities lists all runs of the owner again, and checks
  * the jobs that it finds in their records. Entities store what they still have to submit and release.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import {
   GetOwnedRuns,
   GetSubmission,

@@ -7,9 +7,9 @@
  * nothing about the job. The call then waits and is repeated, because compensating for a job that
  * may be running would be wrong.
  */
-import { decode, encode } from '../../../protocol/codec.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import { advice, type Failure } from '../../../protocol/errors.ts'
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { backoff, sleepUnless } from '../../../src/base/time.ts'
 import { CallError, type Context } from '../../../src/runtime/index.ts'

@@ -2,7 +2,7 @@
  * The part of the command `meseta entity` that knows how entities are stored. The command loads
  * this file when it runs, because code in `src/` may not import `actors/`.
  */
-import { FetchVariables, NAMES_MAX } from '../../../protocol/state.ts'
+import { FetchVariables, NAMES_MAX } from '../../../protocol/state/index.ts'
 import type { RemoteState } from '../../../src/cluster/states.ts'
 import { DUE_PREFIX, ENTITY_PREFIX, isRemoved, nameOf, receiverOfDue } from '../store/record.ts'
 

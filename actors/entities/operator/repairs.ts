@@ -9,7 +9,7 @@
  * A *given-up* message is one that its receiver could not take. It has a variable of its own in the
  * service's replicated state, so this code reads and changes such messages without any host.
  */
-import { pack } from '../../../protocol/codec.ts'
+import { pack } from '../../../protocol/encoding/codec.ts'
 import {
   ALL_TYPES,
   DISCARD,
@@ -18,7 +18,7 @@ import {
   RETRY,
   RefreshStuck,
   type Stuck,
-} from '../../../protocol/entities.ts'
+} from '../../../protocol/entities/index.ts'
 import {
   CommitVariables,
   FetchVariable,
@@ -26,7 +26,7 @@ import {
   LocateState,
   NAMES_MAX,
   RESTORING,
-} from '../../../protocol/state.ts'
+} from '../../../protocol/state/index.ts'
 import { CommandError } from '../../../src/base/command-error.ts'
 import { counted } from '../../../src/base/counted.ts'
 import type {

@@ -7,8 +7,8 @@
  * that the *expected* variables still have their versions. The entity's main variable is its
  * *record*.
  */
-import type { Payload } from '../../../protocol/message.ts'
-import { type CommitVariables, RESTORING } from '../../../protocol/state.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
+import { type CommitVariables, RESTORING } from '../../../protocol/state/index.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 
 /**

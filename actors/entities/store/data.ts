@@ -18,7 +18,7 @@
  * event.
  */
 import { crc32 } from 'node:zlib'
-import { decode, pack } from '../../../protocol/codec.ts'
+import { decode, pack } from '../../../protocol/encoding/codec.ts'
 import { CallError } from '../../../src/runtime/index.ts'
 
 /**

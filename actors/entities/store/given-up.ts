@@ -12,8 +12,8 @@
  * The names hold all that a node needs to count the messages, add up their sizes and find the
  * oldest. So a node lists names, and need not read any value.
  */
-import { pack, unpack } from '../../../protocol/codec.ts'
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Hosted } from '../define/turn.ts'
 import type { StoredSnapshot } from '../xstate/stored.ts'

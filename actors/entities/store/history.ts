@@ -12,9 +12,9 @@
  * stamp in base 36, with which a reader asks for the later entries. A *gap* is a time in which
  * the record was written in format 8 or lower, which adds no entries.
  */
-import { pack, unpack } from '../../../protocol/codec.ts'
-import type { EntityHistory, HistoryEntry } from '../../../protocol/entity-history.ts'
-import { historyCauses } from '../../../protocol/entity-history.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
+import type { EntityHistory, HistoryEntry } from '../../../protocol/entities/history.ts'
+import { historyCauses } from '../../../protocol/entities/history.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { decodeData } from './data.ts'
 import { addressOf, type StoredHistory } from './record.ts'

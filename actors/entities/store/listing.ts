@@ -4,8 +4,8 @@
  *
  * A *label* names a type of entity. An entity's *record* is the variable `@entity/LABEL/ID`.
  */
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import { FetchVariables, ListVariables } from '../../../protocol/state.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
+import { FetchVariables, ListVariables } from '../../../protocol/state/index.ts'
 import { CallError, type Context, type Pid } from '../../../src/runtime/index.ts'
 import { ENTITY_PREFIX, isRemoved } from './record.ts'
 import { stateOptions } from './storage.ts'

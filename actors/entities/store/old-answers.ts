@@ -11,7 +11,7 @@
  * address from the entity's state at 12:01. The answer expires at 12:10, but without the sweep it
  * would stay for ever.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import type { Hosted } from '../define/turn.ts'
 import { Change } from './change.ts'
 import { Receipts, sum } from './receipts.ts'

@@ -18,10 +18,10 @@
  * the end forgets whole callers (`#shrink`). Then a repeated request may fail with TIMEOUT, but it
  * never takes effect twice.
  */
-import type { AskEntity, EntityAddress } from '../../../protocol/entities.ts'
-import { TIMEOUT_MS_MAX } from '../../../protocol/entities.ts'
+import type { AskEntity, EntityAddress } from '../../../protocol/entities/index.ts'
+import { TIMEOUT_MS_MAX } from '../../../protocol/entities/index.ts'
 import { errors } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Change } from './change.ts'
 import { decodeData, encodeData } from './data.ts'

@@ -14,7 +14,7 @@
  * a view and still be up to date, but cannot get a skipped event from a later view.
  */
 import { crc32 } from 'node:zlib'
-import type { WatchAnswer, WireUpdate } from '../../../protocol/entities.ts'
+import type { WatchAnswer, WireUpdate } from '../../../protocol/entities/index.ts'
 import { sum } from './receipts.ts'
 import { type EntityRecord, isSame } from './record.ts'
 

@@ -26,10 +26,10 @@
  */
 import { crc32 } from 'node:zlib'
 import Type, { type Static, type TSchema } from 'typebox'
-import { pack, unpack } from '../../../protocol/codec.ts'
-import { type EntityAddress, OpenRequests } from '../../../protocol/entities.ts'
-import { checker } from '../../../protocol/message.ts'
-import { Bytes } from '../../../protocol/schema.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
+import { type EntityAddress, OpenRequests } from '../../../protocol/entities/index.ts'
+import { checker } from '../../../protocol/schemas/message.ts'
+import { Bytes } from '../../../protocol/schemas/schema.ts'
 
 export const ENTITY_PREFIX = '@entity/'
 export const DUE_PREFIX = '@due/'

@@ -10,14 +10,14 @@
  * batch, this class fails that commit, and sends the others again.
  */
 
-import { type EntityAddress, TIMEOUT_MS_MAX } from '../../../protocol/entities.ts'
+import { type EntityAddress, TIMEOUT_MS_MAX } from '../../../protocol/entities/index.ts'
 import {
   BATCH_BYTES,
   CommitVariables,
   FetchVariables,
   RESTORING,
   type Variable,
-} from '../../../protocol/state.ts'
+} from '../../../protocol/state/index.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import { type AskError, type Context, type Pid, Ring } from '../../../src/runtime/index.ts'
 import { type Change, EXCESS } from './change.ts'

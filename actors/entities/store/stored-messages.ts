@@ -16,8 +16,8 @@
  * keeps it for a later state. A `Change` collects the writes of one commit: `expunge` deletes a
  * stored variable, and `unstore` only takes back a write of the same commit.
  */
-import type { EntityAddress } from '../../../protocol/entities.ts'
-import { FetchVariables } from '../../../protocol/state.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
+import { FetchVariables } from '../../../protocol/state/index.ts'
 import type { MessageEvent } from '../define/messages.ts'
 import type { Change } from './change.ts'
 import { decodeData } from './data.ts'

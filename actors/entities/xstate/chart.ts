@@ -8,7 +8,7 @@ import {
   CHART_STATES_MAX,
   CHART_TRANSITIONS_MAX,
   type Chart,
-} from '../../../protocol/entity-pages.ts'
+} from '../../../protocol/entities/pages.ts'
 import type { State } from './internals.ts'
 import { machinesIn, outlineOf, withDescendants } from './outline.ts'
 

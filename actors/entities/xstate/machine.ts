@@ -11,7 +11,7 @@
  * *mail*.
  */
 import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
-import { CREATE } from '../../../protocol/entities.ts'
+import { CREATE } from '../../../protocol/entities/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { type Admission, admissionOf } from '../../../src/runtime/actor/accepted.ts'
 import type { EntityContext, InvokeLimits } from '../define/definition.ts'

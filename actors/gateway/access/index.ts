@@ -5,9 +5,9 @@
  */
 
 import { type Failure, MesetaError } from '../../../protocol/errors.ts'
-import type { Reply } from '../../../protocol/message.ts'
 import { GetAcls } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { mediaTypeOf } from '../../../src/base/media-type.ts'
 import type { Context, Disk } from '../../../src/runtime/index.ts'
 import {

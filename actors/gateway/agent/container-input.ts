@@ -3,8 +3,8 @@
  * types.
  */
 
-import { callLimits, decode } from '../../../protocol/codec.ts'
-import { WriteSession } from '../../../protocol/sessions.ts'
+import { WriteSession } from '../../../protocol/agent/sessions.ts'
+import { callLimits, decode } from '../../../protocol/encoding/codec.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import { mediaTypeOf } from '../../../src/base/media-type.ts'
 import { type Input, type SessionCall, writeSession } from '../../../src/cluster/session.ts'

@@ -1,12 +1,12 @@
 /**
  * Mesos' calls about containers. Some are streams, which the gateway builds from sessions of the
- * agent (protocol/sessions.ts). Others may take long, and the gateway repeats them until they are
+ * agent (protocol/agent/sessions.ts). Others may take long, and the gateway repeats them until they are
  * answered.
  */
 import Type from 'typebox'
-import { type AnyOf, member, validator } from '../../../protocol/family.ts'
 import { containerCalls } from '../../../protocol/operator/containers.ts'
-import { Bytes } from '../../../protocol/schema.ts'
+import { type AnyOf, member, validator } from '../../../protocol/schemas/family.ts'
+import { Bytes } from '../../../protocol/schemas/schema.ts'
 import { CommandInfo } from '../../../protocol/v1/command.ts'
 import { ContainerInfo, TtyInfo } from '../../../protocol/v1/container.ts'
 import { ContainerId } from '../../../protocol/v1/ids.ts'

@@ -3,15 +3,15 @@
  * with the connection of the client that launched it.
  */
 
-import { containerName } from '../../../protocol/container-names.ts'
-import type { Message } from '../../../protocol/message.ts'
+import { containerName } from '../../../protocol/agent/container-names.ts'
+import { OpenSession } from '../../../protocol/agent/sessions.ts'
 import {
   type ContainerEnded,
   type ContainerLaunched,
   containerCalls,
 } from '../../../protocol/operator/containers.ts'
 import { FollowFile, GetAgentTasks } from '../../../protocol/operator/index.ts'
-import { OpenSession } from '../../../protocol/sessions.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Task } from '../../../protocol/v1/task.ts'
 import { readSession, type SessionCall, writeSession } from '../../../src/cluster/session.ts'

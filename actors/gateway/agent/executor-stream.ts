@@ -3,8 +3,8 @@
  * executor must subscribe again, because its agent restarted or is silent, the stream ends.
  */
 
-import { encode } from '../../../protocol/codec.ts'
-import type { CallOf, Event } from '../../../protocol/executor.ts'
+import type { CallOf, Event } from '../../../protocol/agent/executor.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import type { ExecutorAddress } from '../../../protocol/subjects.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { type ChildSpec, type Context, child, table } from '../../../src/runtime/index.ts'

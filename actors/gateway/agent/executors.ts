@@ -4,7 +4,7 @@
  */
 
 import { LRUCache } from 'lru-cache'
-import { type Call, type CallOf, validateCall } from '../../../protocol/executor.ts'
+import { type Call, type CallOf, validateCall } from '../../../protocol/agent/executor.ts'
 import { GetAgentState, GetContainers } from '../../../protocol/operator/index.ts'
 import { allocatedRole } from '../../../src/security/acl/index.ts'
 import { authorize } from '../access/viewers.ts'

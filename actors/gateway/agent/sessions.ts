@@ -4,9 +4,9 @@
  */
 
 import { LRUCache } from 'lru-cache'
-import { containerName } from '../../../protocol/container-names.ts'
+import { containerName } from '../../../protocol/agent/container-names.ts'
+import { WriteSession } from '../../../protocol/agent/sessions.ts'
 import type { AgentCall } from '../../../protocol/operator/index.ts'
-import { WriteSession } from '../../../protocol/sessions.ts'
 import type { GatewayContext } from '../context.ts'
 import { entryOf } from '../entry-of.ts'
 

@@ -1,7 +1,7 @@
 /** The addresses at which Mesos clients find agents. */
 
 import { LRUCache } from 'lru-cache'
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import { GetAgents } from '../../../protocol/operator/index.ts'
 import type { AgentInfo } from '../../../protocol/v1/index.ts'
 import { isIpAddress } from '../../../src/base/input/ip-address.ts'

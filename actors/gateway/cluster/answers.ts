@@ -1,5 +1,5 @@
 /** Decodes what the cluster sends. Its nodes are trusted, so documents are not checked. */
-import { decode } from '../../../protocol/codec.ts'
+import { decode } from '../../../protocol/encoding/codec.ts'
 import type { ErrorBody } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { CallRefused, refused } from '../http/responses.ts'

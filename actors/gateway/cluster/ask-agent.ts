@@ -1,6 +1,7 @@
 /** Sends operator calls to an agent. Lists are returned whole, however long. */
+
+import { onBehalfOf } from '../../../protocol/access/speaker.ts'
 import { type AgentCall, agentCalls, isList } from '../../../protocol/operator/index.ts'
-import { onBehalfOf } from '../../../protocol/speaker.ts'
 import { readList } from '../../../src/base/paging.ts'
 import type { SessionCall } from '../../../src/cluster/session.ts'
 import { watchSession } from '../agent/sessions.ts'

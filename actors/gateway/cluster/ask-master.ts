@@ -1,13 +1,13 @@
 /** Sends operator calls to the leading master. Lists are returned whole, however long. */
 
-import type { Reply } from '../../../protocol/message.ts'
+import { onBehalfOf } from '../../../protocol/access/speaker.ts'
 import {
   type GetOffers,
   isList,
   type MasterCall,
   masterCalls,
 } from '../../../protocol/operator/index.ts'
-import { onBehalfOf } from '../../../protocol/speaker.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import type { FrameworkInfo, Offer } from '../../../protocol/v1/index.ts'
 import { readList } from '../../../src/base/paging.ts'
 import type { GatewayContext } from '../context.ts'

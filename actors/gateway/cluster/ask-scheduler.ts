@@ -1,6 +1,6 @@
 /** Sends calls to the scheduler of services and jobs. */
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import { isList } from '../../../protocol/paging.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
+import { isList } from '../../../protocol/schemas/paging.ts'
 import { readList } from '../../../src/base/paging.ts'
 import type { GatewayContext } from '../context.ts'
 

@@ -4,8 +4,8 @@
  * are then refused. A step that throws fails only its own request.
  */
 
-import { encode } from '../../../protocol/codec.ts'
-import { onBehalfOf } from '../../../protocol/speaker.ts'
+import { onBehalfOf } from '../../../protocol/access/speaker.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { SchedulerCalls } from '../../../src/cluster/scheduler-calls.ts'
 import type { ChildSpec, Context, Outcome, Pid } from '../../../src/runtime/index.ts'

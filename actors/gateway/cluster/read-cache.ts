@@ -2,8 +2,9 @@
  * Read calls. Equal ones share an answer for a moment, so that many readers do not burden the
  * master.
  */
-import type { Message, Reply } from '../../../protocol/message.ts'
+
 import type { MasterCall } from '../../../protocol/operator/index.ts'
+import type { Message, Reply } from '../../../protocol/schemas/message.ts'
 
 const ttlMs = 1000
 

@@ -1,5 +1,5 @@
 /** Notices that the leading master has ended, which it does not announce. */
-import { Detect } from '../../../protocol/detector.ts'
+import { Detect } from '../../../protocol/master/detector.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 
 /** Looks for the leader again if it did not answer a call. */

@@ -1,7 +1,7 @@
 /** LIST_FILES and READ_FILE for files outside of sandboxes. */
 
-import { validator } from '../../../protocol/family.ts'
 import { ListFiles, ReadFile, readFileBytesMax } from '../../../protocol/operator/index.ts'
+import { validator } from '../../../protocol/schemas/family.ts'
 import { checked } from '../http/responses.ts'
 import type { Document } from '../v1/documents.ts'
 import type { RawCall } from '../v1/requests.ts'

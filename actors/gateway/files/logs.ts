@@ -5,9 +5,9 @@
  */
 
 import { LRUCache } from 'lru-cache'
-import type { Payload, Reply } from '../../../protocol/message.ts'
 import type { ReadLog } from '../../../protocol/node.ts'
 import { readFileBytesMax } from '../../../protocol/operator/index.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { parsePid } from '../../../src/runtime/index.ts'
 import { authorize } from '../access/viewers.ts'
 import type { GatewayContext } from '../context.ts'

@@ -1,5 +1,5 @@
 /** Writes large documents as text, piece by piece, so that they are never in memory as a whole. */
-import { encodeText } from '../../../protocol/codec.ts'
+import { encodeText } from '../../../protocol/encoding/codec.ts'
 
 /**
  * A list whose entries are created when they are written. They may contain such lists themselves.

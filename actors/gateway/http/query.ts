@@ -2,8 +2,9 @@
  * The parameters of a request, as people and client libraries spell them: `dryRun=True` and
  * `dry_run=1` mean the same. A value that is not understood is refused, never replaced by a default.
  */
-import { dryRunField } from '../../../protocol/dry-run.ts'
+
 import { failure } from '../../../protocol/errors.ts'
+import { dryRunField } from '../../../protocol/schemas/dry-run.ts'
 import { CallRefused } from './responses.ts'
 
 export class BadQuery extends CallRefused {

@@ -1,6 +1,6 @@
 /** HTTP answers exactly as Mesos clients expect them. */
 
-import { encode } from '../../../protocol/codec.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import {
   advice,
   type Details,

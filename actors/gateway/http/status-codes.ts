@@ -1,5 +1,5 @@
 /** HTTP statuses for refusals by the cluster: what Mesos returns in the same case. */
-import { isTaskFileCall } from '../../../protocol/task-files.ts'
+import { isTaskFileCall } from '../../../protocol/scheduler/task-files.ts'
 
 /** No answer, or not in time. Mesos clients retry only after 503. */
 const unavailable = new Set([

@@ -4,7 +4,7 @@
  * itself.
  */
 
-import { taskUser } from '../../../protocol/task-user.ts'
+import { taskUser } from '../../../protocol/agent/task-user.ts'
 import type { Constraint } from '../../../src/workloads/import/constraints.ts'
 import { isOwnVariable } from '../../../src/workloads/import/marathon/fields.ts'
 import { fromMarathon } from '../../../src/workloads/import/marathon/index.ts'

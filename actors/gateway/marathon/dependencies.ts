@@ -1,7 +1,7 @@
 /** What the routes need from the cluster, and how they read services. */
 
-import type { ClusterEvent } from '../../../protocol/events.ts'
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { GetInstances, GetService, GetServices } from '../../../protocol/work/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { nameOf } from '../../../src/workloads/import/marathon/paths.ts'

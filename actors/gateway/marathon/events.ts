@@ -3,7 +3,7 @@
  * tasks, and learns of others from the cluster's events. It ends when events may be missing: some
  * got lost, another master leads, or the client reads too slowly. The client then connects again.
  */
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import { idPrefixOf, shortName } from '../../../protocol/work/names.ts'
 import { streamResponse } from '../http/responses.ts'

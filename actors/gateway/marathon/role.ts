@@ -3,7 +3,7 @@
  * short names: the role in `?role=`, else the role of the login's team, else the default role.
  */
 
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import {
   inRole,
   type Namespaces,

@@ -1,6 +1,6 @@
 /** Checks the body of a request. */
 
-import { isObject } from '../../../protocol/is-object.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
 import { withoutNulls } from '../../../src/workloads/import/nulls.ts'
 import type { Problem, Rule } from '../../../src/workloads/import/rules.ts'
 import { absoluteId } from './app-definition.ts'

@@ -2,8 +2,8 @@
  * The leading master's metrics in Prometheus' conventions: base units, and labels instead of names.
  */
 
-import type { Reply } from '../../../protocol/message.ts'
 import type { GetMetrics } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import { byLabel, type Family, type Sample, single } from '../../../src/base/metrics/prometheus.ts'
 import { entryOf } from '../entry-of.ts'

@@ -1,8 +1,8 @@
 /** `/metrics` for Prometheus, and `/metrics/snapshot` with Mesos' names. */
 
-import type { Reply } from '../../../protocol/message.ts'
 import type { NodeInfo } from '../../../protocol/node.ts'
 import { GetMaster, GetMetrics, type MasterCall } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { parseDuration } from '../../../src/base/input/duration.ts'
 import {
   exposition,

@@ -2,7 +2,7 @@
  * The contents of the mirror: read from the master page by page, then updated by events of the
  * cluster.
  */
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import type { MasterState } from '../../../protocol/operator/index.ts'
 import type {
   AgentInfo,

@@ -4,8 +4,8 @@
  * reads at once. After a crash, readers are refused until its successor has read the state.
  */
 
-import { encode } from '../../../protocol/codec.ts'
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import type { MasterState } from '../../../protocol/operator/index.ts'
 import { type Subjects, subjects } from '../../../protocol/subjects.ts'
 import type { FrameworkState } from '../../../protocol/v1/index.ts'

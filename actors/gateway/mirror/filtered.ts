@@ -3,7 +3,7 @@
  * in the master's lists, and without the parts of documents that it may not see.
  */
 
-import type { ClusterEvent, ClusterEventOf } from '../../../protocol/events.ts'
+import type { ClusterEvent, ClusterEventOf } from '../../../protocol/master/events.ts'
 import {
   type AgentState,
   type ExecutorState,

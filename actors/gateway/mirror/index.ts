@@ -11,7 +11,7 @@
  * events: they are as old as the last reading, which is a second in small clusters and a minute in the largest.
  * Roles, quota and the like are read with `context.reads`.
  */
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import type { CallRefused } from '../http/responses.ts'
 import { Contents } from './contents.ts'
 

@@ -3,7 +3,7 @@
  * packed.
  */
 
-import { pack, unpack } from '../../../protocol/codec.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
 import type { Task, TaskState, TaskStatus } from '../../../protocol/v1/index.ts'
 import { enteredAt, withStatus } from '../../../protocol/v1/status.ts'
 import { entryOf } from '../entry-of.ts'

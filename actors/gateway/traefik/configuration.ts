@@ -1,5 +1,5 @@
 /** Converts routes to the dynamic configuration of Traefik 3. Pure. */
-import { type Route, type RouteTarget, splitRoute } from '../../../protocol/routes.ts'
+import { type Route, type RouteTarget, splitRoute } from '../../../protocol/network/routes.ts'
 import { normalizedPath } from '../../../src/base/input/url-path.ts'
 import { isShared, rankOf } from '../../../src/proxy/table.ts'
 

@@ -3,11 +3,11 @@
  * containers of tasks.
  */
 
-import { callLimits, decode } from '../../../protocol/codec.ts'
+import { sessionCalls } from '../../../protocol/agent/sessions.ts'
+import { callLimits, decode } from '../../../protocol/encoding/codec.ts'
 import type { Failure } from '../../../protocol/errors.ts'
-import { validator } from '../../../protocol/family.ts'
 import type { Result } from '../../../protocol/result.ts'
-import { sessionCalls } from '../../../protocol/sessions.ts'
+import { validator } from '../../../protocol/schemas/family.ts'
 import { validateWorkCall } from '../../../protocol/work/index.ts'
 import { askAgent } from '../cluster/ask-agent.ts'
 import { sendToScheduler } from '../cluster/ask-scheduler.ts'

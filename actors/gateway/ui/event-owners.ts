@@ -1,6 +1,6 @@
 /** The team that an event is about, so that one team's events do not push out another's. */
 import { LRUCache } from 'lru-cache'
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { roleOfTaskId, splitTaskId } from '../../../protocol/work/names.ts'
 import { type Acls, allocatedRole, noAcls } from '../../../src/security/acl/index.ts'

@@ -1,6 +1,6 @@
 /** Describes events of the cluster in words. */
 
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import { isPid, parsePid } from '../../../src/runtime/pid.ts'
 import { exitStatusOf } from '../../../src/sandbox/task.ts'
 import { link } from '../../../src/ui/address.ts'

@@ -3,7 +3,7 @@
  * shares. The cluster itself keeps none of them, so they start empty.
  */
 
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import { FairMap } from '../../../src/base/fair.ts'
 import { documentIn } from '../cluster/answers.ts'
 import { EventOwners } from './event-owners.ts'

@@ -1,5 +1,5 @@
 /** Names of the cluster's nodes, as they announce themselves. */
-import { encode } from '../../../protocol/codec.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import { nodeServiceName } from '../../../protocol/node.ts'
 import { documentIn } from '../cluster/answers.ts'
 import type { Cluster } from '../cluster/client.ts'

@@ -3,9 +3,9 @@
  * outlives a crash of this actor.
  */
 
-import { encode } from '../../../protocol/codec.ts'
-import type { Reply } from '../../../protocol/message.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import { GetAcls, GetAgentHealth, GetMetrics, GetRoles } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { type ChildSpec, type Context, table } from '../../../src/runtime/index.ts'
 import { aclsOfPolicy } from '../../../src/security/acl/index.ts'

@@ -1,7 +1,7 @@
 /** The output and the files of a task that only the scheduler of services and jobs remembers. */
 
 import { ListFiles } from '../../../protocol/operator/index.ts'
-import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
+import { GetScheduler } from '../../../protocol/work/identity.ts'
 import { splitTaskId } from '../../../protocol/work/names.ts'
 import {
   idOf,

@@ -1,7 +1,7 @@
 /** `/state`, `/state-summary`, `/slaves`, `/frameworks` and `/tasks`: all of them from the mirror. */
 
-import type { Reply } from '../../../protocol/message.ts'
 import type { GetFlags, GetMaster, GetOffers } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import type { FrameworkState, VersionInfo } from '../../../protocol/v1/index.ts'
 import { entryOf } from '../entry-of.ts'
 import { masterLog } from '../files/handlers.ts'

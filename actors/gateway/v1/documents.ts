@@ -3,7 +3,7 @@
  * missing ones.
  */
 
-import { isObject } from '../../../protocol/is-object.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
 import type { AgentInfo, VersionInfo } from '../../../protocol/v1/agent.ts'
 import { agentAddress, agentPid } from '../cluster/addresses.ts'
 

@@ -4,7 +4,11 @@
  * All text here is Latin-1, a character for each byte: strings are cheaper to join than buffers.
  */
 import { LRUCache } from 'lru-cache'
-import { type AgentPart, type CompactOffers, OfferCache } from '../../../protocol/compact-offers.ts'
+import {
+  type AgentPart,
+  type CompactOffers,
+  OfferCache,
+} from '../../../protocol/scheduler/compact-offers.ts'
 import type { FrameworkId } from '../../../protocol/v1/index.ts'
 import type { AgentAddress, AgentAddresses } from '../cluster/addresses.ts'
 import { asciiJson } from '../http/recordio.ts'

@@ -4,7 +4,7 @@
  * are lost or the client reads too slowly, and the client then subscribes again.
  */
 
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import { type Context, child, table } from '../../../src/runtime/index.ts'
 import { noAcls } from '../../../src/security/acl/index.ts'
 import { ownerOfLogin } from '../../../src/security/acl/owners.ts'

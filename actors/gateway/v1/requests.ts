@@ -1,8 +1,8 @@
 /** The checks of every v1 call, in Mesos' order. The first failed one determines the answer. */
 
-import { callLimits, decode, formatOf } from '../../../protocol/codec.ts'
-import { dryRunProblem } from '../../../protocol/dry-run.ts'
+import { callLimits, decode, formatOf } from '../../../protocol/encoding/codec.ts'
 import type { Result } from '../../../protocol/result.ts'
+import { dryRunProblem } from '../../../protocol/schemas/dry-run.ts'
 import { mediaTypeOf } from '../../../src/base/media-type.ts'
 import { takeBytes } from '../../../src/base/request-with-bytes.ts'
 import { callRefusal } from '../access/index.ts'

@@ -1,5 +1,5 @@
 /** Converts events of the cluster to those that Mesos schedulers expect. */
-import type { Event } from '../../../protocol/scheduler.ts'
+import type { Event } from '../../../protocol/scheduler/index.ts'
 import type { AgentAddresses } from '../cluster/addresses.ts'
 import {
   type Document,

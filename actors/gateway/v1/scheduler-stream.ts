@@ -5,9 +5,9 @@
  * in compact offers.
  */
 
-import { encode } from '../../../protocol/codec.ts'
-import type { ClusterEvent } from '../../../protocol/events.ts'
-import type { CallOf, Event, EventOf, SubscribeReply } from '../../../protocol/scheduler.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
+import type { CallOf, Event, EventOf, SubscribeReply } from '../../../protocol/scheduler/index.ts'
 import { newFramework, type Subjects, subjects } from '../../../protocol/subjects.ts'
 import { type ChildSpec, type Context, child, table } from '../../../src/runtime/index.ts'
 import type { AgentAddresses } from '../cluster/addresses.ts'

@@ -1,9 +1,9 @@
 /** `POST /api/v1/scheduler`: SUBSCRIBE opens a stream of events, all other calls are answered at once. */
 
-import { shortenIds } from '../../../protocol/compact-offers.ts'
-import { type Call, type CallOf, validateCall } from '../../../protocol/scheduler.ts'
-import { onBehalfOf } from '../../../protocol/speaker.ts'
-import { isTaskFileCall } from '../../../protocol/task-files.ts'
+import { onBehalfOf } from '../../../protocol/access/speaker.ts'
+import { shortenIds } from '../../../protocol/scheduler/compact-offers.ts'
+import { type Call, type CallOf, validateCall } from '../../../protocol/scheduler/index.ts'
+import { isTaskFileCall } from '../../../protocol/scheduler/task-files.ts'
 import { frameworkIdProblem } from '../../../protocol/v1/ids.ts'
 import type { GatewayContext } from '../context.ts'
 import { encodeRecord } from '../http/recordio.ts'

@@ -4,9 +4,14 @@
  */
 
 import { failure } from '../../../protocol/errors.ts'
+import {
+  type ChangeMembers,
+  type Ensemble,
+  Invite,
+  type Positions,
+} from '../../../protocol/log/index.ts'
 import type { QuorumFault } from '../../../protocol/log/members.ts'
-import { type ChangeMembers, type Ensemble, Invite, type Positions } from '../../../protocol/log.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { askPositions } from '../ability.ts'
 import { isVoter, type Tally, tallyOf } from '../quorum.ts'

@@ -4,7 +4,7 @@ import {
   Members,
   ProposeMembers,
   type ProposeMembersReply,
-} from '../../../protocol/log.ts'
+} from '../../../protocol/log/index.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { Tally } from '../quorum.ts'
 import { voteOf } from '../replica/catch-up.ts'

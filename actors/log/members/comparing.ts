@@ -2,7 +2,7 @@
  * How a replica learns of a new ensemble and takes it up. Every RECOVER carries the ensembles of both sides,
  * and the members of a log that has changed keep sending it. The decisions are in members.ts.
  */
-import { type Ensemble, Members, Recover, type RecoverReply } from '../../../protocol/log.ts'
+import { type Ensemble, Members, Recover, type RecoverReply } from '../../../protocol/log/index.ts'
 import { type Context, pid } from '../../../src/runtime/index.ts'
 import { isVoter, Tally } from '../quorum.ts'
 import { catchUpId } from '../replica/catch-up.ts'

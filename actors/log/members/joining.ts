@@ -1,6 +1,6 @@
 /** A new replica catches up before it is added, in the same way as a member that has lost its disk. */
 import { failure } from '../../../protocol/errors.ts'
-import type { Ensemble, Invite } from '../../../protocol/log.ts'
+import type { Ensemble, Invite } from '../../../protocol/log/index.ts'
 import { type Handlers, parsePid } from '../../../src/runtime/index.ts'
 import { whenDurable } from '../replica/journal.ts'
 import { learnedTo } from '../replica/replica.ts'

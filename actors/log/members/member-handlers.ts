@@ -1,5 +1,5 @@
 /** Keeps the votes of different ensembles apart, and informs replicas that are behind. */
-import { Members } from '../../../protocol/log.ts'
+import { Members } from '../../../protocol/log/index.ts'
 import { type Context, type Handlers, parsePid } from '../../../src/runtime/index.ts'
 import { membersOf, type ReplicaState, replicaOf } from '../replica/state.ts'
 import { hearMembers } from './comparing.ts'

@@ -8,7 +8,7 @@ import type {
   Generations,
   ProposeMembersReply,
   Status,
-} from '../../../protocol/log.ts'
+} from '../../../protocol/log/index.ts'
 import { ensembleOf } from '../quorum.ts'
 import type { Replica } from '../replica/replica.ts'
 

@@ -2,7 +2,7 @@
  * A member votes on the next ensemble only once it is *settled*: it holds everything that earlier ensembles
  * decided. The next ensemble's quorums overlap the present one's, but not the previous one's.
  */
-import { CLOCK_DRIFT, type RecoverReply } from '../../../protocol/log.ts'
+import { CLOCK_DRIFT, type RecoverReply } from '../../../protocol/log/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { latestGenerations } from '../quorum.ts'
 import { membersOf, type ReplicaState } from '../replica/state.ts'

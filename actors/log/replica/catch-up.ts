@@ -13,7 +13,7 @@ import {
   Members,
   PromiseRequest,
   WriteRequest,
-} from '../../../protocol/log.ts'
+} from '../../../protocol/log/index.ts'
 import {
   type ChildSpec,
   type Context,

@@ -2,7 +2,7 @@
  * Learns one position reliably by a full Paxos round. A body that a quorum may have chosen is
  * proposed again under a higher number. If there is none, a NOP is proposed. No I/O.
  */
-import type { Body } from '../../../protocol/log.ts'
+import type { Body } from '../../../protocol/log/index.ts'
 import { type Ensemble, type Promised, Tally, type Vote, type Written } from '../quorum.ts'
 
 export interface Fill {

@@ -1,5 +1,5 @@
 /** Handles messages about leases. The decisions are in lease.ts. */
-import type { Canvass, Grant, Lease, Release } from '../../../protocol/log.ts'
+import type { Canvass, Grant, Lease, Release } from '../../../protocol/log/index.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { isCurrent } from '../members/member-handlers.ts'
 import { isAlone } from '../members/members.ts'

@@ -3,7 +3,7 @@
  * only in memory, so a restarted replica waits until any lease that it may have forgotten has expired. No I/O;
  * times are of the replica's monotonic clock.
  */
-import { CLOCK_DRIFT, type GrantReply, type Lease } from '../../../protocol/log.ts'
+import { CLOCK_DRIFT, type GrantReply, type Lease } from '../../../protocol/log/index.ts'
 import type { Replica } from './replica.ts'
 
 export interface HeldLease {

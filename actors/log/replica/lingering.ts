@@ -2,7 +2,7 @@
  * A busy writer confirms entries before it tells the other replicas of them (writer/outbox.ts). Their readers must not
  * notice that, so a replica asks the writer for those entries before it answers.
  */
-import { Flush } from '../../../protocol/log.ts'
+import { Flush } from '../../../protocol/log/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type ReplicaState, timing } from './state.ts'
 

@@ -3,7 +3,7 @@
  * continue. A damaged store is moved aside, and the other replicas fill a new one.
  */
 
-import type { Ensemble } from '../../../protocol/log.ts'
+import type { Ensemble } from '../../../protocol/log/index.ts'
 import { ChecksummedStore, isCorrupt } from '../../../src/adapters/storage/checksummed-store.ts'
 import { type Context, DiskError, type Storage } from '../../../src/runtime/index.ts'
 import { compareMembers } from '../members/comparing.ts'

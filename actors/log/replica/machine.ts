@@ -16,7 +16,7 @@
  * MEMBERS: the ensemble has changed, so the replica asks the new members.
  */
 import { setup } from 'xstate'
-import { replicaMessages, type Status } from '../../../protocol/log.ts'
+import { replicaMessages, type Status } from '../../../protocol/log/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { load } from './loading.ts'
 import { recover } from './recovery-handlers.ts'

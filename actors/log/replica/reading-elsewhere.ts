@@ -2,7 +2,7 @@
  * Lets a replica whose disk hangs answer reads. The log goes on without that disk, so a writer on its node keeps its
  * role, and must still get old entries. A learned entry is the same on every replica, so any other can supply it.
  */
-import { type Entry, Fetch, Positions } from '../../../protocol/log.ts'
+import { type Entry, Fetch, Positions } from '../../../protocol/log/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { isSame } from '../members/members.ts'
 import { isVoter } from '../quorum.ts'

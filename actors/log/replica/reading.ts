@@ -6,7 +6,7 @@ import {
   type Positions,
   type Read,
   truncatedRead,
-} from '../../../protocol/log.ts'
+} from '../../../protocol/log/index.ts'
 import { type Context, type Handlers, type Pid, parsePid } from '../../../src/runtime/index.ts'
 import { markCorrupt, stalledMs, storeOf, unreadable, whenDurable } from './journal.ts'
 import { whenFlushed } from './lingering.ts'

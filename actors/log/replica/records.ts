@@ -9,8 +9,15 @@
  * finds one cannot trust its votes: it becomes CORRUPT, and does not vote until the other replicas have
  * refilled it.
  */
-import { unpack } from '../../../protocol/codec.ts'
-import type { Ballot, Body, Ensemble, Generations, Status, Votes } from '../../../protocol/log.ts'
+import { unpack } from '../../../protocol/encoding/codec.ts'
+import type {
+  Ballot,
+  Body,
+  Ensemble,
+  Generations,
+  Status,
+  Votes,
+} from '../../../protocol/log/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import {
   type ChecksummedStore,

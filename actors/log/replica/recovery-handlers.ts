@@ -3,7 +3,7 @@
  * are in recovery.ts.
  */
 import { failure } from '../../../protocol/errors.ts'
-import type { Initialize, Recover, RecoverReply } from '../../../protocol/log.ts'
+import type { Initialize, Recover, RecoverReply } from '../../../protocol/log/index.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { askOthers, hearMembers } from '../members/comparing.ts'
 import { isSame } from '../members/members.ts'

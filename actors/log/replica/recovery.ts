@@ -8,7 +8,13 @@
  * others.
  */
 
-import type { Ballot, Generations, RecoverReply, Status, Votes } from '../../../protocol/log.ts'
+import type {
+  Ballot,
+  Generations,
+  RecoverReply,
+  Status,
+  Votes,
+} from '../../../protocol/log/index.ts'
 import { latestBallot } from '../members/members.ts'
 import { type Ensemble, isVoter, latestGenerations, tallyOf } from '../quorum.ts'
 import { isVote, latestVotes } from './stale-disk.ts'

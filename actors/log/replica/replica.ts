@@ -17,7 +17,7 @@ import type {
   Status,
   Votes,
   WriteReply,
-} from '../../../protocol/log.ts'
+} from '../../../protocol/log/index.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import { latestGenerations } from '../quorum.ts'
 import { Intervals, type Range } from './intervals.ts'

@@ -3,7 +3,7 @@
  * votes. The decisions are in stale-disk.ts.
  */
 
-import type { Heard, RecoverReply, Voted } from '../../../protocol/log.ts'
+import type { Heard, RecoverReply, Voted } from '../../../protocol/log/index.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { askOthers } from '../members/comparing.ts'

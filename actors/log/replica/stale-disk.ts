@@ -7,7 +7,7 @@
  * its vote would not count. An outdated copy goes unnoticed only if all replicas that answer were down since
  * the copy was made.
  */
-import type { Voted, Votes } from '../../../protocol/log.ts'
+import type { Voted, Votes } from '../../../protocol/log/index.ts'
 import type { Replica } from './replica.ts'
 
 /** How far a replica has voted, as it knows itself. */

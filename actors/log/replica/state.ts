@@ -3,7 +3,7 @@
  * log.
  */
 
-import type { Ensemble, Generations } from '../../../protocol/log.ts'
+import type { Ensemble, Generations } from '../../../protocol/log/index.ts'
 import type { ChecksummedStore } from '../../../src/adapters/storage/checksummed-store.ts'
 import type { DiskError, Pid } from '../../../src/runtime/index.ts'
 import { pid } from '../../../src/runtime/index.ts'

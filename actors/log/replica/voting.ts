@@ -1,6 +1,12 @@
 /** Handles messages of proposers: promises, writes, and announcements of chosen entries. */
-import type { Chosen, Learn, Learned, PromiseRequest, WriteRequest } from '../../../protocol/log.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type {
+  Chosen,
+  Learn,
+  Learned,
+  PromiseRequest,
+  WriteRequest,
+} from '../../../protocol/log/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { isCurrent } from '../members/member-handlers.ts'
 import { markCorrupt, storeOf, takesEntries, unreadable, whenDurable } from './journal.ts'

@@ -4,7 +4,7 @@
  */
 
 import { failure } from '../../../protocol/errors.ts'
-import type { CatchUp, CaughtUp } from '../../../protocol/log.ts'
+import type { CatchUp, CaughtUp } from '../../../protocol/log/index.ts'
 import type { Context, Handlers } from '../../../src/runtime/index.ts'
 import { askPositions } from '../ability.ts'
 import { catchUp } from './catch-up.ts'

@@ -7,7 +7,7 @@
  */
 
 import { failure } from '../../../protocol/errors.ts'
-import { type Body, WriteRequest } from '../../../protocol/log.ts'
+import { type Body, WriteRequest } from '../../../protocol/log/index.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { voteOf } from '../replica/catch-up.ts'

@@ -1,5 +1,5 @@
 /** How many entries share a message. */
-import type { Body } from '../../../protocol/log.ts'
+import type { Body } from '../../../protocol/log/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 
 export const BATCH_ENTRIES_MAX = 1_024

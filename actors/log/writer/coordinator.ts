@@ -8,7 +8,7 @@
  * A refused proposal is never used again. After a loss, only a new election helps.
  */
 
-import type { Body, Entry } from '../../../protocol/log.ts'
+import type { Body, Entry } from '../../../protocol/log/index.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import { type Ensemble, type Promised, Tally, type Vote, type Written } from '../quorum.ts'
 

@@ -12,8 +12,8 @@ import {
   LeaseExtended,
   Positions,
   PromiseRequest,
-} from '../../../protocol/log.ts'
-import type { Reply } from '../../../protocol/message.ts'
+} from '../../../protocol/log/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Context, ReplyTo } from '../../../src/runtime/index.ts'
 import { type Answer, isVoter, Tally, type Verdict } from '../quorum.ts'

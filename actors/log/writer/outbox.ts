@@ -9,7 +9,7 @@
  * Example: ten further appends come one by one within `lingerMs`. The faster of two followers gets ten WRITEs, and the
  * other gets one LEARNED with ten entries. Then each gets one CHOSEN for all ten.
  */
-import { Chosen, type Entry, Learned } from '../../../protocol/log.ts'
+import { Chosen, type Entry, Learned } from '../../../protocol/log/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type LogArgs, replicaOf } from '../replica/state.ts'
 import { batchBytesMax, bytesOf } from './batch-size.ts'

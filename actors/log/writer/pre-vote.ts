@@ -5,8 +5,8 @@
  * unless the broker reports that it is gone.
  */
 import { failure } from '../../../protocol/errors.ts'
-import { Canvass, type Lease } from '../../../protocol/log.ts'
-import type { Reply } from '../../../protocol/message.ts'
+import { Canvass, type Lease } from '../../../protocol/log/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import type { Context, Outcome } from '../../../src/runtime/index.ts'
 import { isVoter, Tally } from '../quorum.ts'
 import { replicaOf, timing } from '../replica/state.ts'

@@ -2,7 +2,7 @@
  * The writer tells all replicas how far each has voted, so that a replica with an outdated copy of
  * its disk is detected (stale-disk.ts).
  */
-import { type Generations, Heard, type Voted, type Votes } from '../../../protocol/log.ts'
+import { type Generations, Heard, type Voted, type Votes } from '../../../protocol/log/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { laterOf } from '../replica/stale-disk.ts'
 import { type LogArgs, replicaOf, timing } from '../replica/state.ts'

@@ -1,6 +1,6 @@
 /** The writer follows the ensemble of its replica. Its term and its lease continue, unless it is removed. */
 import { failure } from '../../../protocol/errors.ts'
-import { type Ensemble, Members, type Status } from '../../../protocol/log.ts'
+import { type Ensemble, Members, type Status } from '../../../protocol/log/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { haveSameNames, isSame } from '../members/members.ts'
 import { send } from './appending.ts'

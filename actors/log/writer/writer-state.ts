@@ -1,6 +1,6 @@
 /** The state of a writer, and the end of its term. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import { type Body, Demoted, type Lease, Release } from '../../../protocol/log.ts'
+import { type Body, Demoted, type Lease, Release } from '../../../protocol/log/index.ts'
 import type { Context, Pid, ReplyTo } from '../../../src/runtime/index.ts'
 import { type LogArgs, replicaOf } from '../replica/state.ts'
 import * as coordinators from './coordinator.ts'

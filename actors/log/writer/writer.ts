@@ -7,7 +7,7 @@
  * learns of it through its monitor or by DEMOTED, and starts another election.
  */
 import { failure } from '../../../protocol/errors.ts'
-import { writerMessages } from '../../../protocol/log.ts'
+import { writerMessages } from '../../../protocol/log/index.ts'
 import { type ChildSpec, child, parsePid, table } from '../../../src/runtime/index.ts'
 import { type LogArgs, writerId } from '../replica/state.ts'
 import { enqueueAppend } from './appending.ts'

@@ -8,11 +8,11 @@ import {
   KeepAudit,
   type Person,
   unixUserLabel,
-} from '../../../protocol/audit.ts'
+} from '../../../protocol/access/audit.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import type { MasterCall } from '../../../protocol/operator/index.ts'
 import { err, ok } from '../../../protocol/result.ts'
-import type { Call } from '../../../protocol/scheduler.ts'
+import type { Call } from '../../../protocol/scheduler/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
   type AuditEntry,

@@ -1,8 +1,8 @@
 /** The permissions that calls of frameworks and operators require, in the terms of the ACLs. */
 
+import { taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
 import type { MasterCall } from '../../../protocol/operator/index.ts'
-import type { Call } from '../../../protocol/scheduler.ts'
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
+import type { Call } from '../../../protocol/scheduler/index.ts'
 import type { OfferOperation, Resource, TaskInfo } from '../../../protocol/v1/index.ts'
 import {
   equalReservations,

@@ -2,14 +2,15 @@
  * Teams and rules on the leading master. It stores them in the registry, sends each change to the
  * agents, and answers schedulers and gateways, which ask for them.
  */
-import { EndSessionsOf, UpdatePolicy } from '../../../protocol/agent.ts'
-import { domainOf } from '../../../protocol/domains.ts'
+
+import type { Policy } from '../../../protocol/access/teams.ts'
+import { EndSessionsOf, UpdatePolicy } from '../../../protocol/agent/index.ts'
 import { fail } from '../../../protocol/errors.ts'
-import type { AnyOf } from '../../../protocol/family.ts'
+import type { RegistryOperation } from '../../../protocol/master/registrar.ts'
+import { domainOf } from '../../../protocol/network/domains.ts'
 import type { policyCalls, TeamState } from '../../../protocol/operator/index.ts'
-import type { RegistryOperation } from '../../../protocol/registrar.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { Policy } from '../../../protocol/teams.ts'
+import type { AnyOf } from '../../../protocol/schemas/family.ts'
 import { policyOf, teamsInAcls } from '../../../src/registry/index.ts'
 import { type Context, deepFreeze } from '../../../src/runtime/index.ts'
 import {

@@ -5,7 +5,7 @@
  */
 import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { Call, CallOf } from '../../../protocol/scheduler.ts'
+import type { Call, CallOf } from '../../../protocol/scheduler/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Framework, MasterState } from '../books/state.ts'
 import { denied, refusalOf } from './index.ts'

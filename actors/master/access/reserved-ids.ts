@@ -2,8 +2,9 @@
  * The ids of the cluster's own frameworks: the scheduler of services, and tasks with a login. They are
  * not secret, and a login that subscribed with one first would lock its owner out, and get its tasks.
  */
+
+import { isIdOfTaskLogin, taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
 import type { Failure } from '../../../protocol/errors.ts'
-import { isIdOfTaskLogin, taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { expectsScheduler } from '../../../protocol/work/framework.ts'
 import type { Context } from '../../../src/runtime/index.ts'

@@ -2,9 +2,9 @@
  * The registry records the age of each agent's disk. Every leader refuses an agent whose disk was
  * restored from an older copy, because the copy's tasks, reservations and volumes are outdated.
  */
-import type { DiskAged } from '../../../protocol/agent.ts'
+import type { DiskAged } from '../../../protocol/agent/index.ts'
 import { failure } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { store } from '../books/registry.ts'
 import { type Agent, type MasterState, toTimeInfo } from '../books/state.ts'

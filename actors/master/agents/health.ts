@@ -1,6 +1,6 @@
 /** Detects unresponsive agents by pings and broken links. */
-import { Ping, type Pong } from '../../../protocol/agent.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import { Ping, type Pong } from '../../../protocol/agent/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { clockOffset } from '../../../src/base/clock-offset.ts'
 import type { Context, ExitNotice } from '../../../src/runtime/index.ts'
 import { disconnectAgent, reregisterTimer } from '../books/agents.ts'

@@ -1,8 +1,8 @@
 /** Registers new agents, and removes agents that leave for good. */
-import { Ping, type RegisterAgent, ShutdownAgent } from '../../../protocol/agent.ts'
+import { Ping, type RegisterAgent, ShutdownAgent } from '../../../protocol/agent/index.ts'
 import { failure } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
-import type { RegistryOperation } from '../../../protocol/registrar.ts'
+import type { RegistryOperation } from '../../../protocol/master/registrar.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { type Context, deepFreeze, nameOf, type Pid } from '../../../src/runtime/index.ts'
 import { releaseProblem } from '../../../src/version.ts'
 import { type AgentRegistration, addAgents, newAgentId, removeAgent } from '../books/agents.ts'

@@ -8,10 +8,10 @@ import {
   type ReregisterAgent,
   type TaskReference,
   UpdateFrameworkInfo,
-} from '../../../protocol/agent.ts'
+} from '../../../protocol/agent/index.ts'
 import { failure } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
-import type { RegistryOperation } from '../../../protocol/registrar.ts'
+import type { RegistryOperation } from '../../../protocol/master/registrar.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import {
   type AgentInfo,
   frameworkIdProblem,

@@ -1,15 +1,15 @@
 /** Transitions of agents: they are added, disconnected, reconnected and removed. */
 
 import { isDeepStrictEqual } from 'node:util'
-import type { RunningExecutor } from '../../../protocol/agent.ts'
+import type { RunningExecutor } from '../../../protocol/agent/index.ts'
 import {
   ActivateAgent,
   AddAgents,
   DeactivateAgent,
   RemoveAgent,
   UpdateUnavailability,
-} from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
+} from '../../../protocol/allocator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import {
   type AgentCapabilityType,
   isTerminal,

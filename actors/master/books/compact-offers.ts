@@ -1,8 +1,11 @@
-/** Writes compact offers (protocol/compact-offers.ts), and remembers which parts each subscription has. */
+/** Writes compact offers (protocol/scheduler/compact-offers.ts), and remembers which parts each subscription has. */
 import { LRUCache } from 'lru-cache'
-import type { Share } from '../../../protocol/allocator.ts'
-import { type AllocationPart, CACHE_SIZE_DEFAULT } from '../../../protocol/compact-offers.ts'
-import type { Fields } from '../../../protocol/splice.ts'
+import type { Share } from '../../../protocol/allocator/index.ts'
+import type { Fields } from '../../../protocol/encoding/splice.ts'
+import {
+  type AllocationPart,
+  CACHE_SIZE_DEFAULT,
+} from '../../../protocol/scheduler/compact-offers.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
 import { allocationPart, variantOf } from './encoding.ts'
 import type { Agent, CompactBatch, CompactStream, Framework, OfferBatch, Offers } from './state.ts'

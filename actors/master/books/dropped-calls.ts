@@ -3,7 +3,7 @@
  * log, and in an event if the subscription has asked for it. Equal faults share an entry, and a new
  * kind has a larger allowance, so that a frequent fault does not hide a rare one.
  */
-import type { CallFault, DroppedCall } from '../../../protocol/dropped-calls.ts'
+import type { CallFault, DroppedCall } from '../../../protocol/scheduler/dropped-calls.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'

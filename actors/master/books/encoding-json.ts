@@ -1,7 +1,7 @@
 /** Encodes offers in JSON, from texts that are written once for each agent and each list of resources. */
-import type { Share } from '../../../protocol/allocator.ts'
-import { encodeText } from '../../../protocol/codec.ts'
-import type { Fields } from '../../../protocol/splice.ts'
+import type { Share } from '../../../protocol/allocator/index.ts'
+import { encodeText } from '../../../protocol/encoding/codec.ts'
+import type { Fields } from '../../../protocol/encoding/splice.ts'
 import { agentPart, resourceEncoder, variantOf } from './encoding.ts'
 import type { Agent, Framework, MasterState, OfferBatch } from './state.ts'
 

@@ -1,14 +1,18 @@
 /**
  * Encodes offers. Most parts of an offer are repeated. The agent's part is encoded when the agent
  * enters the books, and resources once for each list of the allocator. The parts are then spliced
- * (protocol/splice.ts).
+ * (protocol/encoding/splice.ts).
  */
-import type { Share } from '../../../protocol/allocator.ts'
-import { encode } from '../../../protocol/codec.ts'
-import type { AgentPart, AllocationPart, CompactOffers } from '../../../protocol/compact-offers.ts'
-import type { EventOf } from '../../../protocol/scheduler.ts'
+import type { Share } from '../../../protocol/allocator/index.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
+import { encodeFields, type Fields, field, Splicer } from '../../../protocol/encoding/splice.ts'
+import type {
+  AgentPart,
+  AllocationPart,
+  CompactOffers,
+} from '../../../protocol/scheduler/compact-offers.ts'
+import type { EventOf } from '../../../protocol/scheduler/index.ts'
 import { seriesEncoder } from '../../../protocol/series/index.ts'
-import { encodeFields, type Fields, field, Splicer } from '../../../protocol/splice.ts'
 import { featuresInOffer } from '../../../protocol/v1/agent.ts'
 import type {
   AgentInfo,

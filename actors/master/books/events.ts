@@ -3,9 +3,9 @@
  * epoch. They are not validated, because the master created them.
  */
 
-import { encode } from '../../../protocol/codec.ts'
-import type { ClusterEvent } from '../../../protocol/events.ts'
-import type { AnyEvent } from '../../../protocol/scheduler.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
+import type { AnyEvent } from '../../../protocol/scheduler/index.ts'
 import { seriesEncoder } from '../../../protocol/series/index.ts'
 import { abridged, excessText } from '../../../protocol/sizes.ts'
 import type { EventKind } from '../../../protocol/subjects.ts'

@@ -2,7 +2,7 @@
  * Transitions of executors. Executors of command tasks are not in the books, because their tasks
  * account for all resources.
  */
-import { RecoverResources } from '../../../protocol/allocator.ts'
+import { RecoverResources } from '../../../protocol/allocator/index.ts'
 import type { ExecutorInfo } from '../../../protocol/v1/index.ts'
 import { withReservations } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'

@@ -9,7 +9,7 @@ import {
   ReviveOffers,
   SuppressOffers,
   UpdateFrameworkOptions,
-} from '../../../protocol/allocator.ts'
+} from '../../../protocol/allocator/index.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { FairMap } from '../../../src/base/fair.ts'
 import type { Context } from '../../../src/runtime/index.ts'

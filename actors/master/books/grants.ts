@@ -1,6 +1,6 @@
 /** Decides which of the operators' grants of exclusive offers applies to a framework. */
-import type { FrameworkOptions } from '../../../protocol/allocator.ts'
-import type { OfferGrant, OfferGrantKey } from '../../../protocol/offer-grants.ts'
+import type { FrameworkOptions } from '../../../protocol/allocator/index.ts'
+import type { OfferGrant, OfferGrantKey } from '../../../protocol/master/offer-grants.ts'
 import { isInSubtree } from '../../../src/resources/index.ts'
 import type { Framework, MasterState } from './state.ts'
 

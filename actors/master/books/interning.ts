@@ -3,8 +3,8 @@
  * cached by the identity of a document, such as its encoding, then also exists only once.
  */
 import { LRUCache } from 'lru-cache'
-import type { RegisterAgent } from '../../../protocol/agent.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { RegisterAgent } from '../../../protocol/agent/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
 import { deepFreeze } from '../../../src/runtime/index.ts'
 

@@ -1,7 +1,7 @@
 /** Transitions of inverse offers: requests to frameworks to give agents back before their maintenance. */
 
-import { UpdateInverseOffer } from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import { UpdateInverseOffer } from '../../../protocol/allocator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { InverseOfferStatus } from '../../../protocol/v1/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { Context } from '../../../src/runtime/index.ts'

@@ -1,5 +1,5 @@
 /** Transitions of lent offers: an offer is lent, and it is taken when others use its resources. */
-import { LENT_OFFERS_MAX, LendResources } from '../../../protocol/allocator.ts'
+import { LENT_OFFERS_MAX, LendResources } from '../../../protocol/allocator/index.ts'
 import {
   contains,
   distinct,

@@ -3,8 +3,8 @@
  * so an offer gets an object of its own, and a place in the lists of its agent and its framework, only on demand.
  */
 
-import type { Share } from '../../../protocol/allocator.ts'
-import { serialIn } from '../../../protocol/compact-offers.ts'
+import type { Share } from '../../../protocol/allocator/index.ts'
+import { serialIn } from '../../../protocol/scheduler/compact-offers.ts'
 import { Chain, type ChainLink } from '../../../src/base/chain.ts'
 import type { Agent, Framework, Offer, OfferBatch } from './state.ts'
 import { type OpenOffers, open } from './write.ts'

@@ -8,10 +8,10 @@ import {
   type Share,
   UpdateAllocation,
   UseResources,
-} from '../../../protocol/allocator.ts'
-import { encode } from '../../../protocol/codec.ts'
-import { type OfferRange, serialIn } from '../../../protocol/compact-offers.ts'
-import type { Payload } from '../../../protocol/message.ts'
+} from '../../../protocol/allocator/index.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
+import { type OfferRange, serialIn } from '../../../protocol/scheduler/compact-offers.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { OfferId, Resource } from '../../../protocol/v1/index.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import {

@@ -1,5 +1,5 @@
 /** Transitions of notices: announced preemptions, each with an inverse offer to the victim. */
-import type { ClusterEventOf } from '../../../protocol/events.ts'
+import type { ClusterEventOf } from '../../../protocol/master/events.ts'
 import type { InverseOffer } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from './counters.ts'

@@ -4,7 +4,7 @@
  * ends the master.
  */
 
-import { ApplyRegistry, type RegistryOperation } from '../../../protocol/registrar.ts'
+import { ApplyRegistry, type RegistryOperation } from '../../../protocol/master/registrar.ts'
 import { invariant } from '../../../src/base/invariant.ts'
 import { apply, type Contents, type Decision } from '../../../src/registry/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'

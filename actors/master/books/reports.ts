@@ -1,8 +1,8 @@
 /** Transitions of registered agents' resources, attributes and capabilities. */
 import { isDeepStrictEqual } from 'node:util'
-import type { UpdateOversubscribed, UpdateResources } from '../../../protocol/agent.ts'
-import { UpdateAgent } from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { UpdateOversubscribed, UpdateResources } from '../../../protocol/agent/index.ts'
+import { UpdateAgent } from '../../../protocol/allocator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { AgentCapabilityType, Resource } from '../../../protocol/v1/index.ts'
 import {
   add,

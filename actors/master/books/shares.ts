@@ -1,6 +1,6 @@
 /** Shares: the resources of each agent that each framework uses, in the allocator's format. */
 
-import type { Share } from '../../../protocol/allocator.ts'
+import type { Share } from '../../../protocol/allocator/index.ts'
 import { isTerminal, type Resource, type Task } from '../../../protocol/v1/index.ts'
 import {
   add,

@@ -8,15 +8,15 @@
  */
 
 import type { LRUCache } from 'lru-cache'
-import type { Share } from '../../../protocol/allocator.ts'
-import type { Format } from '../../../protocol/codec.ts'
-import type { AllocationPart, CompactOffers } from '../../../protocol/compact-offers.ts'
-import type { DroppedCall } from '../../../protocol/dropped-calls.ts'
+import type { Policy } from '../../../protocol/access/teams.ts'
+import type { Share } from '../../../protocol/allocator/index.ts'
+import type { Format } from '../../../protocol/encoding/codec.ts'
+import type { Fields } from '../../../protocol/encoding/splice.ts'
+import type { UsageBatch } from '../../../protocol/master/usage.ts'
 import type { AgentHealth, HealthReport } from '../../../protocol/operator/index.ts'
-import type { Fields } from '../../../protocol/splice.ts'
+import type { AllocationPart, CompactOffers } from '../../../protocol/scheduler/compact-offers.ts'
+import type { DroppedCall } from '../../../protocol/scheduler/dropped-calls.ts'
 import type { Subjects } from '../../../protocol/subjects.ts'
-import type { Policy } from '../../../protocol/teams.ts'
-import type { UsageBatch } from '../../../protocol/usage.ts'
 import {
   type AgentCapabilityType,
   type AgentInfo,

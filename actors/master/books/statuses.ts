@@ -1,6 +1,6 @@
 /** Task statuses created by the master. */
-import type { TaskReference } from '../../../protocol/agent.ts'
-import { usesVolume, volumeLabel } from '../../../protocol/task-volumes.ts'
+import type { TaskReference } from '../../../protocol/agent/index.ts'
+import { usesVolume, volumeLabel } from '../../../protocol/scheduler/task-volumes.ts'
 import { isTerminal, type TaskState, type TaskStatus } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type Framework, isPartitionAware, type MasterState, type Task } from './state.ts'

@@ -5,7 +5,7 @@
  * becomes terminal or unreachable. A terminal state reported by its agent is never overwritten.
  */
 
-import { RecoverResources } from '../../../protocol/allocator.ts'
+import { RecoverResources } from '../../../protocol/allocator/index.ts'
 import {
   isTerminal,
   type Task as TaskDocument,

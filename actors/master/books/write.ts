@@ -4,8 +4,8 @@
  */
 
 import type { LRUCache } from 'lru-cache'
-import type { Share } from '../../../protocol/allocator.ts'
-import type { DroppedCall } from '../../../protocol/dropped-calls.ts'
+import type { Share } from '../../../protocol/allocator/index.ts'
+import type { DroppedCall } from '../../../protocol/scheduler/dropped-calls.ts'
 import type {
   ExecutorInfo,
   Operation as OperationDocument,

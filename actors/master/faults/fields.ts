@@ -1,7 +1,8 @@
 /** Describes a field of a call without its value, which may be a secret. */
-import type { CallFault } from '../../../protocol/dropped-calls.ts'
+
 import type { ErrorCode } from '../../../protocol/errors.ts'
-import { isObject } from '../../../protocol/is-object.ts'
+import type { CallFault } from '../../../protocol/scheduler/dropped-calls.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
 import { counted } from '../../../src/base/counted.ts'
 
 /** Names of fields, and indices of lists. */

@@ -2,10 +2,11 @@
  * Finds the parts of a valid call that have no effect. The master accepts them, so that newer
  * frameworks work with it, but most are misspelt. Empty ones do not count: libraries write them unasked.
  */
-import type { CallFault } from '../../../protocol/dropped-calls.ts'
-import { isObject } from '../../../protocol/is-object.ts'
-import type { Shape } from '../../../protocol/json.ts'
-import { type Call, type CallOf, schedulerCalls } from '../../../protocol/scheduler.ts'
+
+import type { Shape } from '../../../protocol/encoding/json.ts'
+import type { CallFault } from '../../../protocol/scheduler/dropped-calls.ts'
+import { type Call, type CallOf, schedulerCalls } from '../../../protocol/scheduler/index.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
 import { OperationType } from '../../../protocol/v1/offer.ts'
 import { tasksOf } from '../offers/operations.ts'
 import { ignored, mismatch, type Path, pathText, typeAndSize, valueAt } from './fields.ts'

@@ -1,11 +1,11 @@
 /** Explains why a call was refused. Unlike the answer to a request, the explanation quotes no value. */
-import { formatOf } from '../../../protocol/codec.ts'
-import type { CallFault } from '../../../protocol/dropped-calls.ts'
+import { formatOf } from '../../../protocol/encoding/codec.ts'
+import { fromJson } from '../../../protocol/encoding/json.ts'
 import type { ErrorCode, Failure } from '../../../protocol/errors.ts'
-import { isObject } from '../../../protocol/is-object.ts'
-import { fromJson } from '../../../protocol/json.ts'
-import { brokenRule, type Call, schedulerCalls } from '../../../protocol/scheduler.ts'
-import { firstProblem, type Problem } from '../../../protocol/unions.ts'
+import type { CallFault } from '../../../protocol/scheduler/dropped-calls.ts'
+import { brokenRule, type Call, schedulerCalls } from '../../../protocol/scheduler/index.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
+import { firstProblem, type Problem } from '../../../protocol/schemas/unions.ts'
 import { counted } from '../../../src/base/counted.ts'
 import { dropped, mismatch, pathText, valueAt } from './fields.ts'
 

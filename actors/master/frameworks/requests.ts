@@ -2,10 +2,10 @@
  * REQUEST: the framework's description of its next tasks. The allocator stores and evaluates it.
  */
 
-import { RequestResources } from '../../../protocol/allocator.ts'
+import { RequestResources } from '../../../protocol/allocator/index.ts'
 import { fail } from '../../../protocol/errors.ts'
 import { ok } from '../../../protocol/result.ts'
-import type { CallOf, RequestReply } from '../../../protocol/scheduler.ts'
+import type { CallOf, RequestReply } from '../../../protocol/scheduler/index.ts'
 import type { Request } from '../../../protocol/v1/framework.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { formatFault, validateResources } from '../../../src/resources/index.ts'

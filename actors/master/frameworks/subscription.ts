@@ -7,11 +7,11 @@
  * master refuses calls with a `stream_id` other than the current one, and accepts calls without
  * one.
  */
-import { UpdateFrameworkInfo } from '../../../protocol/agent.ts'
-import { RequestResources } from '../../../protocol/allocator.ts'
+import { UpdateFrameworkInfo } from '../../../protocol/agent/index.ts'
+import { RequestResources } from '../../../protocol/allocator/index.ts'
 import { type Failure, fail, failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { CallOf, SubscribeReply } from '../../../protocol/scheduler.ts'
+import type { CallOf, SubscribeReply } from '../../../protocol/scheduler/index.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import { askerOf, refusalOf } from '../access/index.ts'

@@ -8,7 +8,7 @@
  * whose ACCEPT may be lost are rescinded.
  */
 
-import type { Payload } from '../../../protocol/message.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { counted } from '../../../src/base/counted.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'

@@ -12,12 +12,12 @@
  * (tally.ts).
  */
 
-import { Measure } from '../../../protocol/allocator.ts'
-import { encode } from '../../../protocol/codec.ts'
+import { taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
+import { loginTags } from '../../../protocol/access/teams.ts'
+import { Measure } from '../../../protocol/allocator/index.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import { errorReply, failure } from '../../../protocol/errors.ts'
 import { type Subjects, subjects } from '../../../protocol/subjects.ts'
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
-import { loginTags } from '../../../protocol/teams.ts'
 import type { Metric } from '../../../protocol/v1/index.ts'
 import type { RateLimits } from '../../../protocol/v1/rate-limits.ts'
 import { defined } from '../../../src/base/defined.ts'

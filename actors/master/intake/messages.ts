@@ -1,7 +1,7 @@
 /** Messages between a master and its intakes. */
 import Type, { type Static } from 'typebox'
-import { message } from '../../../protocol/message.ts'
-import { Bytes } from '../../../protocol/schema.ts'
+import { message } from '../../../protocol/schemas/message.ts'
+import { Bytes } from '../../../protocol/schemas/schema.ts'
 
 const Call = Type.Object({
   /** The subject on which it arrived. */

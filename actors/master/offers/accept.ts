@@ -6,7 +6,7 @@
 
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
-import type { CallOf } from '../../../protocol/scheduler.ts'
+import type { CallOf } from '../../../protocol/scheduler/index.ts'
 import { clipped } from '../../../protocol/sizes.ts'
 import type { OfferId, OfferOperation } from '../../../protocol/v1/index.ts'
 import type { Resources } from '../../../src/resources/index.ts'

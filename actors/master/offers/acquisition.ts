@@ -2,7 +2,7 @@
  * An ACCEPT of lent offers. Others may have been offered their resources, or may have used a part of
  * them, so the allocator must first give the framework what the operations need.
  */
-import { AcquireResources, type Share } from '../../../protocol/allocator.ts'
+import { AcquireResources, type Share } from '../../../protocol/allocator/index.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { OfferOperation } from '../../../protocol/v1/index.ts'

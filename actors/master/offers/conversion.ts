@@ -3,7 +3,7 @@
  * that it will succeed, and sends it to the agent.
  */
 
-import { encode } from '../../../protocol/codec.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import { err } from '../../../protocol/result.ts'
 import { excessText, ORDINARY_BYTES, sizeOf } from '../../../protocol/sizes.ts'
 import type { OfferOperation, Resource } from '../../../protocol/v1/index.ts'

@@ -3,8 +3,8 @@
  * decline and keep its resources. Answers are stored for operators.
  */
 
-import type { InverseAllocation } from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { InverseAllocation } from '../../../protocol/allocator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { InverseOffer as Document, Filters, OfferId } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { sendEvent } from '../books/events.ts'

@@ -1,6 +1,6 @@
 /** LAUNCH and LAUNCH_GROUP: checks tasks, adds them to the books and sends them to their agent. */
 
-import { RunTasks } from '../../../protocol/agent.ts'
+import { RunTasks } from '../../../protocol/agent/index.ts'
 import { clipped, excessText, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
 import type {
   ExecutorInfo,

@@ -2,8 +2,8 @@
  * Lends the offers whose time is up. The allocator decides how long each stays exclusive, and the
  * master only adds the delays that are not the holder's fault. See docs/internals/lending.md.
  */
-import type { EndProtection, RescindLent } from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { EndProtection, RescindLent } from '../../../protocol/allocator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import {
   BACKLOG_MS_MAX,

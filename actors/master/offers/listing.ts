@@ -9,9 +9,9 @@ import type {
   ListedOccupant,
   ListedUnit,
   ListOccupants,
-} from '../../../protocol/allocator-listing.ts'
-import type { Payload } from '../../../protocol/message.ts'
-import { workloadLabel } from '../../../protocol/usage.ts'
+} from '../../../protocol/allocator/listing.ts'
+import { workloadLabel } from '../../../protocol/master/usage.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Resource } from '../../../protocol/v1/index.ts'
 import { enteredAt } from '../../../protocol/v1/status.ts'
 import { gangLabel } from '../../../protocol/v1/task.ts'

@@ -1,7 +1,7 @@
 /** Creates offers from allocations, and handles their time-outs and declines. */
-import { type Allocation, agentOfShare, type Share } from '../../../protocol/allocator.ts'
-import type { Payload } from '../../../protocol/message.ts'
-import type { CallOf } from '../../../protocol/scheduler.ts'
+import { type Allocation, agentOfShare, type Share } from '../../../protocol/allocator/index.ts'
+import type { CallOf } from '../../../protocol/scheduler/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Filters, OfferId } from '../../../protocol/v1/index.ts'
 import { contains, isShared, resources } from '../../../src/resources/index.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'

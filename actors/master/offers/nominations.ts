@@ -1,6 +1,6 @@
 /** The master's part of nominations. The allocator decides (actors/allocator/nominations), but stores no tasks. */
-import type { RescindEarlier } from '../../../protocol/allocator-nominations.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { RescindEarlier } from '../../../protocol/allocator/nominations.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { rescindOffers } from '../books/offers.ts'
 import type { MasterState } from '../books/state.ts'

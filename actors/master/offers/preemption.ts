@@ -2,8 +2,8 @@
  * The master's part of preemption. The allocator decides (actors/allocator/preemption). The master
  * lists tasks for it (listing.ts), warns the victims' frameworks with inverse offers, and kills.
  */
-import type { Preempt } from '../../../protocol/allocator-preemption.ts'
-import type { Payload } from '../../../protocol/message.ts'
+import type { Preempt } from '../../../protocol/allocator/preemption.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { merge } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'

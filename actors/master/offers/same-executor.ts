@@ -1,6 +1,6 @@
 /** Whether a task names the executor that is already running. */
 import { isDeepStrictEqual } from 'node:util'
-import { isObject } from '../../../protocol/is-object.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
 import type { ExecutorInfo } from '../../../protocol/v1/index.ts'
 import { checkExecutorResources, contains } from '../../../src/resources/index.ts'
 import { seal } from '../../../src/security/secrets/index.ts'

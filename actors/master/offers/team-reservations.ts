@@ -2,7 +2,7 @@
  * How much the members of a team may reserve. A reservation lasts, and is never preempted. So where
  * no limit names a resource, as none can for ports, the team has an equal part of the cluster's.
  */
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
+import { taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
 import type { OfferOperation, Resource } from '../../../protocol/v1/index.ts'
 import {
   conversionsOf,

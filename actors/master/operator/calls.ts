@@ -1,7 +1,7 @@
 /** The operator API of the leading master. */
 
-import { personOf } from '../../../protocol/audit.ts'
-import type { Format } from '../../../protocol/codec.ts'
+import { personOf } from '../../../protocol/access/audit.ts'
+import type { Format } from '../../../protocol/encoding/codec.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { type MasterCall, validateMasterCall } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'

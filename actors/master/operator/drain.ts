@@ -3,9 +3,9 @@
  * tasks. An agent is drained when it has no tasks and operations left, including unacknowledged
  * ones. The registry keeps these decisions while agents are disconnected and when masters change.
  */
-import { DrainAgent } from '../../../protocol/agent.ts'
+import { DrainAgent } from '../../../protocol/agent/index.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import type { RegistryOperation } from '../../../protocol/registrar.ts'
+import type { RegistryOperation } from '../../../protocol/master/registrar.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { DrainConfig } from '../../../protocol/v1/index.ts'
 import { type Change, decide, isMember } from '../../../src/registry/index.ts'

@@ -2,8 +2,8 @@
  * MARK_AGENT_GONE: an operator reports that an agent will never return. Its id is refused from then
  * on.
  */
-import { ShutdownAgent } from '../../../protocol/agent.ts'
-import { ExpectAgents } from '../../../protocol/allocator.ts'
+import { ShutdownAgent } from '../../../protocol/agent/index.ts'
+import { ExpectAgents } from '../../../protocol/allocator/index.ts'
 import { fail } from '../../../protocol/errors.ts'
 import { ok } from '../../../protocol/result.ts'
 import { isMember } from '../../../src/registry/index.ts'

@@ -4,9 +4,9 @@ import {
   type OfferGrant,
   type OfferGrantKey,
   offerGrantName,
-} from '../../../protocol/offer-grants.ts'
+} from '../../../protocol/master/offer-grants.ts'
+import type { RegistryOperation } from '../../../protocol/master/registrar.ts'
 import type { OfferGrantState } from '../../../protocol/operator/index.ts'
-import type { RegistryOperation } from '../../../protocol/registrar.ts'
 import { ok } from '../../../protocol/result.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { isInSubtree, roleNameError } from '../../../src/resources/index.ts'

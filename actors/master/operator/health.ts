@@ -1,6 +1,5 @@
 /** Keeps the reports of nodes, and lists the agents that need attention. */
 
-import type { Payload } from '../../../protocol/message.ts'
 import {
   type AgedReport,
   type AgentHealth,
@@ -11,6 +10,7 @@ import {
   type ReportHealth,
   reportFreshMs,
 } from '../../../protocol/operator/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { verdictOf } from '../../../src/health/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'

@@ -4,7 +4,7 @@
  * and the master does not see their addresses.
  */
 import { fail } from '../../../protocol/errors.ts'
-import type { RegistryOperation } from '../../../protocol/registrar.ts'
+import type { RegistryOperation } from '../../../protocol/master/registrar.ts'
 import { ok } from '../../../protocol/result.ts'
 import {
   type ClusterStatus,

@@ -1,9 +1,9 @@
 /** Counters and gauges of a master, with Mesos' names where they exist. */
 
-import { Measure } from '../../../protocol/allocator.ts'
-import { encode } from '../../../protocol/codec.ts'
+import { Measure } from '../../../protocol/allocator/index.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import { masterCalls } from '../../../protocol/operator/index.ts'
-import { allSchedulerEvents, schedulerCalls } from '../../../protocol/scheduler.ts'
+import { allSchedulerEvents, schedulerCalls } from '../../../protocol/scheduler/index.ts'
 import {
   type AgentInfo,
   type Metric,

@@ -7,7 +7,7 @@
  * Right after a failover, few agents are registered.
  */
 
-import { UpdateQuota } from '../../../protocol/allocator.ts'
+import { UpdateQuota } from '../../../protocol/allocator/index.ts'
 import { fail } from '../../../protocol/errors.ts'
 import { ok } from '../../../protocol/result.ts'
 import type { QuotaConfig, ValueScalar } from '../../../protocol/v1/index.ts'

@@ -2,7 +2,7 @@
  * What the master does when quotas leave no room for a member's reservation. The allocator counts
  * offers as taken, so they may be all that is in the way.
  */
-import type { QuotaShortage } from '../../../protocol/allocator.ts'
+import type { QuotaShortage } from '../../../protocol/allocator/index.ts'
 import { isInSubtree, isReserved, isRevocable } from '../../../src/resources/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { rescindOffers } from '../books/offers.ts'

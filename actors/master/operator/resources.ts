@@ -4,7 +4,7 @@
  * then these offers are rescinded too. It also holds the members of teams to the quotas, because it
  * sees all offers and all other reservations in one order.
  */
-import { type QuotaShortage, UpdateAvailable } from '../../../protocol/allocator.ts'
+import { type QuotaShortage, UpdateAvailable } from '../../../protocol/allocator/index.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { OfferOperation } from '../../../protocol/v1/index.ts'

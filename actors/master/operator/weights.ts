@@ -1,8 +1,8 @@
 /** Weights of roles: their relative shares of the cluster. */
-import { UpdateWeights } from '../../../protocol/allocator.ts'
+import { UpdateWeights } from '../../../protocol/allocator/index.ts'
 import { MesetaError } from '../../../protocol/errors.ts'
+import type { RegistryOperation } from '../../../protocol/master/registrar.ts'
 import type { WeightInfo } from '../../../protocol/operator/index.ts'
-import type { RegistryOperation } from '../../../protocol/registrar.ts'
 import { ok } from '../../../protocol/result.ts'
 import { roleNameError } from '../../../src/resources/index.ts'
 import { parseWeights } from '../../../src/resources/weights.ts'

@@ -3,7 +3,7 @@
  * master reads it periodically, so operators only need to edit it. While it is unreadable, the last
  * list applies.
  */
-import { UpdateWhitelist } from '../../../protocol/allocator.ts'
+import { UpdateWhitelist } from '../../../protocol/allocator/index.ts'
 import { err } from '../../../protocol/result.ts'
 import { decodeText } from '../../../src/base/input/file-text.ts'
 import type { Context } from '../../../src/runtime/index.ts'

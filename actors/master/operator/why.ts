@@ -3,9 +3,9 @@
  * offers, and why an agent is out of service.
  */
 
-import { Explain, type FrameworkOptions } from '../../../protocol/allocator.ts'
+import { Explain, type FrameworkOptions } from '../../../protocol/allocator/index.ts'
+import type { Explanation } from '../../../protocol/allocator/offer-reasons.ts'
 import { fail } from '../../../protocol/errors.ts'
-import type { Explanation } from '../../../protocol/offer-reasons.ts'
 import type { OfferExplanation } from '../../../protocol/operator/index.ts'
 import { ok } from '../../../protocol/result.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'

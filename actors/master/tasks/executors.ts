@@ -4,10 +4,10 @@ import {
   type ExitedExecutor,
   FrameworkMessage,
   ShutdownExecutor,
-} from '../../../protocol/agent.ts'
+} from '../../../protocol/agent/index.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
-import type { CallOf } from '../../../protocol/scheduler.ts'
+import type { CallOf } from '../../../protocol/scheduler/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'
 import { reportDrop } from '../books/dropped-calls.ts'

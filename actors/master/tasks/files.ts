@@ -2,11 +2,15 @@
  * READ_TASK_FILE and LIST_TASK_FILES: passes them to the task's agent, which answers the caller.
  * They need no subscription, so that a callback can wait for a file while its driver cannot subscribe.
  */
-import { ServeTaskFile } from '../../../protocol/agent.ts'
-import { formatOf } from '../../../protocol/codec.ts'
+import { ServeTaskFile } from '../../../protocol/agent/index.ts'
+import { formatOf } from '../../../protocol/encoding/codec.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
 import { err } from '../../../protocol/result.ts'
-import { requestIn, type TaskFileCall, type TaskPlace } from '../../../protocol/task-files.ts'
+import {
+  requestIn,
+  type TaskFileCall,
+  type TaskPlace,
+} from '../../../protocol/scheduler/task-files.ts'
 import { defined } from '../../../src/base/defined.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { containerStatusOf } from '../../../src/sandbox/task.ts'

@@ -2,10 +2,10 @@
  * Kills tasks. The master repeats a kill whenever the agent of the task returns, until the task has
  * ended.
  */
-import { KillTask, ShutdownExecutor, ShutdownFramework } from '../../../protocol/agent.ts'
+import { KillTask, ShutdownExecutor, ShutdownFramework } from '../../../protocol/agent/index.ts'
+import { defaultKillGraceMs } from '../../../protocol/master/preemption.ts'
 import type { OverdueVictim } from '../../../protocol/operator/index.ts'
-import { defaultKillGraceMs } from '../../../protocol/preemption.ts'
-import type { CallOf } from '../../../protocol/scheduler.ts'
+import type { CallOf } from '../../../protocol/scheduler/index.ts'
 import {
   type ExecutorInfo,
   type FrameworkInfo,

@@ -8,10 +8,10 @@ import {
   ApplyOperation,
   type OperationReference,
   type OperationUpdate,
-} from '../../../protocol/agent.ts'
+} from '../../../protocol/agent/index.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
-import type { CallOf } from '../../../protocol/scheduler.ts'
+import type { CallOf } from '../../../protocol/scheduler/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { clipped, excessText, ORDINARY_BYTES, sizeLimits, sizeOf } from '../../../protocol/sizes.ts'
 import type {
   OfferOperation,

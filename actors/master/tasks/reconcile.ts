@@ -1,6 +1,6 @@
 /** RECONCILE: reports the states of a framework's tasks. */
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import type { CallOf } from '../../../protocol/scheduler.ts'
+import type { CallOf } from '../../../protocol/scheduler/index.ts'
 import {
   type AgentId,
   isTerminal,

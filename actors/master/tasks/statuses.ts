@@ -1,9 +1,9 @@
 /** Forwards task statuses from agents to frameworks, and acknowledgements back. */
 
-import { AcknowledgeUpdate, type StatusUpdate } from '../../../protocol/agent.ts'
+import { AcknowledgeUpdate, type StatusUpdate } from '../../../protocol/agent/index.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
-import type { CallOf } from '../../../protocol/scheduler.ts'
+import type { CallOf } from '../../../protocol/scheduler/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/index.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { count } from '../books/counters.ts'

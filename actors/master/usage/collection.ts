@@ -2,9 +2,9 @@
  * Collects usage from the agents, which meter their own tasks. So a task costs the master nothing,
  * and time without a leader is counted too. An agent keeps a batch until it is in the registry.
  */
-import { AcknowledgeUsage, CollectUsage } from '../../../protocol/agent.ts'
-import { RecordUsage } from '../../../protocol/registrar.ts'
-import type { UsageBatch } from '../../../protocol/usage.ts'
+import { AcknowledgeUsage, CollectUsage } from '../../../protocol/agent/index.ts'
+import { RecordUsage } from '../../../protocol/master/registrar.ts'
+import type { UsageBatch } from '../../../protocol/master/usage.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { REGISTRY_STORE_TIMEOUT_MS } from '../books/registry.ts'
 import type { Agent, MasterState, UsageGaps } from '../books/state.ts'

@@ -4,10 +4,10 @@
  */
 
 import type { Failure } from '../../../protocol/errors.ts'
+import { ReadUsage } from '../../../protocol/master/registrar.ts'
+import type { UsageRow } from '../../../protocol/master/usage.ts'
 import type { UsageQuery } from '../../../protocol/operator/usage.ts'
-import { ReadUsage } from '../../../protocol/registrar.ts'
 import { err } from '../../../protocol/result.ts'
-import type { UsageRow } from '../../../protocol/usage.ts'
 import { hasRoom, type Share } from '../../../src/base/fair.ts'
 import { type Context, inSlices } from '../../../src/runtime/index.ts'
 import { noRoom } from '../../../src/security/acl/owners.ts'

@@ -3,8 +3,9 @@
  * prefer or an equal name in DNS. The later document is refused, even an administrator's, so
  * no traffic changes hands. Only what a call adds is checked.
  */
-import { domainNameOf, serviceDomain } from '../../../protocol/domains.ts'
+
 import type { Failure } from '../../../protocol/errors.ts'
+import { domainNameOf, serviceDomain } from '../../../protocol/network/domains.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { isBelow } from '../../../src/base/input/url-path.ts'

@@ -3,8 +3,8 @@
  * user would run as the user of the scheduler's framework, which is often root and never changes. And
  * no later change of a team may change who owns its files.
  */
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
-import { taskUser } from '../../../protocol/task-user.ts'
+import { taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
+import { taskUser } from '../../../protocol/agent/task-user.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import type { Acls } from '../../../src/security/acl/index.ts'

@@ -1,8 +1,8 @@
 /** Resolves the names in a call (protocol/work/names.ts), so that handlers get only full names. */
 
+import { taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { Finding, WorkCall } from '../../../protocol/work/index.ts'
 import {
   inRole,

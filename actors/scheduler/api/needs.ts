@@ -1,5 +1,5 @@
 /** The permissions that each call needs. access.ts checks them. */
-import { principalOfTask, taskOfPrincipal } from '../../../protocol/task-logins.ts'
+import { principalOfTask, taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
 import { type WorkCall, workJobCalls } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'

@@ -1,11 +1,11 @@
 /** Takes the calls of operators and proxies (protocol/work/index.ts). A change is answered once it is written. */
 
-import { isAudited, type Person, personOf } from '../../../protocol/audit.ts'
-import type { Format } from '../../../protocol/codec.ts'
+import { isAudited, type Person, personOf } from '../../../protocol/access/audit.ts'
+import { forPrincipalOf } from '../../../protocol/access/speaker.ts'
+import type { Format } from '../../../protocol/encoding/codec.ts'
 import { fail } from '../../../protocol/errors.ts'
 import { HELD_OFFER_MS } from '../../../protocol/operator/offers.ts'
 import { err, ok } from '../../../protocol/result.ts'
-import { forPrincipalOf } from '../../../protocol/speaker.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { validateWorkCall, type WorkCall } from '../../../protocol/work/index.ts'
 import {

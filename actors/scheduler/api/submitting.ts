@@ -3,7 +3,7 @@
  * These functions translate between the two.
  */
 import { createHash } from 'node:crypto'
-import type { Payload } from '../../../protocol/message.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { Consent, SubmitRun, WorkCall } from '../../../protocol/work/index.ts'
 import { qualifyName, roleOfName, shortName } from '../../../protocol/work/names.ts'
 import { defined } from '../../../src/base/defined.ts'

@@ -1,6 +1,7 @@
 /** What the login "jobs" of a task may ask of the scheduler. `mayDo` confines it to its role and its user. */
+
+import { taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import { type WorkCall, workJobCalls, workSubmissionCalls } from '../../../protocol/work/index.ts'
 import { documentsOf } from './namespaces.ts'
 

@@ -1,6 +1,7 @@
 /** What the settings of a team mean for the documents that are applied in its role. */
+
+import type { Team } from '../../../protocol/access/teams.ts'
 import type { Failure } from '../../../protocol/errors.ts'
-import type { Team } from '../../../protocol/teams.ts'
 import type { WorkCall } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { type Acls, type Excess, excessesIn, teamOfRole } from '../../../src/security/acl/index.ts'

@@ -1,5 +1,5 @@
 /** The message for all that a call was refused: a line for each, and one command that allows them. */
-import type { Team } from '../../../protocol/teams.ts'
+import type { Team } from '../../../protocol/access/teams.ts'
 import type { Finding } from '../../../protocol/work/index.ts'
 import type { Grant } from '../../../src/security/acl/index.ts'
 

@@ -7,9 +7,9 @@
  * because the other one may have started at the same moment or been cut off. Each decides only
  * about itself, and its place in the order only improves. So they never both leave.
  */
-import { decode, encode } from '../../../protocol/codec.ts'
-import type { SchedulerIdentity } from '../../../protocol/scheduler-identity.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import { subjects } from '../../../protocol/subjects.ts'
+import type { SchedulerIdentity } from '../../../protocol/work/identity.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 
 const CHECK_MS = 10_000

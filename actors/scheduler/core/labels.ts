@@ -4,8 +4,8 @@
  */
 
 import { createHash } from 'node:crypto'
-import type { TaskLogin } from '../../../protocol/task-logins.ts'
-import { ownerLabel, workloadLabel } from '../../../protocol/usage.ts'
+import type { TaskLogin } from '../../../protocol/access/task-logins.ts'
+import { ownerLabel, workloadLabel } from '../../../protocol/master/usage.ts'
 import { gangLabel, type Task, type TaskInfo } from '../../../protocol/v1/task.ts'
 import type { Template } from '../../../src/workloads/spec.ts'
 import type { PendingTask, TaskGroup } from './groups.ts'

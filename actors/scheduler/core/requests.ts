@@ -1,12 +1,13 @@
 /** Requests to the masters and the agents, and from others to the scheduler. */
-import { decode, encode, type Format, formatOf } from '../../../protocol/codec.ts'
+
+import { onBehalfOf } from '../../../protocol/access/speaker.ts'
+import { decode, encode, type Format, formatOf } from '../../../protocol/encoding/codec.ts'
 import { errorReply, type Failure, fail, failure } from '../../../protocol/errors.ts'
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { WorkEvent } from '../../../protocol/network/routes.ts'
 import { GetAcls, GetAgent } from '../../../protocol/operator/index.ts'
-import { joinPages } from '../../../protocol/paging.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { WorkEvent } from '../../../protocol/routes.ts'
-import { onBehalfOf } from '../../../protocol/speaker.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
+import { joinPages } from '../../../protocol/schemas/paging.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import type { ScalingEvent } from '../../../protocol/work/scaling.ts'

@@ -3,7 +3,7 @@
  * apply the quota and the weight of that role, and the agents give it the secrets of that role.
  */
 
-import { UpdateFrameworkCall } from '../../../protocol/scheduler.ts'
+import { UpdateFrameworkCall } from '../../../protocol/scheduler/index.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'

@@ -5,7 +5,7 @@
  * The write is still atomic, by shadow paging: a part alternates between two variables, and its new
  * content counts only when the head, which is written last, confirms the number of that write.
  */
-import { pack, unpack } from '../../../protocol/codec.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
 
 /** The key of the method with which a document splits itself. It is called once for each write. */
 export const split = Symbol('split')

@@ -7,14 +7,14 @@
  * If a write fails, the scheduler ends: another one may lead by now, and nobody knows whether the
  * change is stored. The next leader reads everything again.
  */
-import { pack, unpack } from '../../../protocol/codec.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
 import {
   ExpungeVariable,
   FetchVariable,
   ListVariables,
   StoreVariable,
   VALUE_BYTES_MAX,
-} from '../../../protocol/state.ts'
+} from '../../../protocol/state/index.ts'
 import type { Context, Outcome, Pid } from '../../../src/runtime/index.ts'
 import {
   type Commit,

@@ -10,9 +10,9 @@
  */
 
 import type { Failure } from '../../../protocol/errors.ts'
-import type { Reply } from '../../../protocol/message.ts'
 import { GetAgents, GetFrameworks, GetQuota, GetWeights } from '../../../protocol/operator/index.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import type { AgentInfo, AgentState, FrameworkState, Resource } from '../../../protocol/v1/index.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import { serviceReservation } from '../../../src/resources/service-storage.ts'

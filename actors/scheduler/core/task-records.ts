@@ -1,5 +1,5 @@
 /** The scheduler's records of tasks. */
-import type { TaskLogin } from '../../../protocol/task-logins.ts'
+import type { TaskLogin } from '../../../protocol/access/task-logins.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import type { FailureCause } from '../../../protocol/work/index.ts'
 import { splitTaskId } from '../../../protocol/work/names.ts'

@@ -1,6 +1,6 @@
 /** What services and jobs have in common. */
 
-import type { NameEntry } from '../../../protocol/names.ts'
+import type { NameEntry } from '../../../protocol/network/names.ts'
 import type { TaskStatus } from '../../../protocol/v1/index.ts'
 import type { Reason, Unrestored, WorkChange } from '../../../protocol/work/index.ts'
 import type { Place, Template } from '../../../src/workloads/spec.ts'

@@ -2,7 +2,7 @@
  * The record of the restores of one service: the open one, what is left to revert or delete, and the
  * data that earlier ones have replaced. transfers/restore.ts has its state machine.
  */
-import type { Payload } from '../../../protocol/message.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { FullDisk, StartRestore, WorkRestore } from '../../../protocol/work/index.ts'
 import type { Data } from './subjects.ts'
 

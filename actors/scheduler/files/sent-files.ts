@@ -6,8 +6,8 @@
 
 import { createHash } from 'node:crypto'
 import type { Failure } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import {
   CHUNK_BYTES,

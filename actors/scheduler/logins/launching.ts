@@ -6,7 +6,7 @@ import {
   loginVariable,
   principalOfTask,
   type TaskLogin,
-} from '../../../protocol/task-logins.ts'
+} from '../../../protocol/access/task-logins.ts'
 import type { TaskInfo } from '../../../protocol/v1/index.ts'
 import type { Volume } from '../../../protocol/v1/resources.ts'
 import type { Finding } from '../../../protocol/work/index.ts'

@@ -1,17 +1,17 @@
 /**
- * The logins of running tasks, and the servers whose brokers accept them (protocol/task-logins.ts).
+ * The logins of running tasks, and the servers whose brokers accept them (protocol/access/task-logins.ts).
  * Each login is stored in the record of its task, so a new leader has the same list.
  */
 
-import { decode, encode } from '../../../protocol/codec.ts'
-import { errorReply } from '../../../protocol/errors.ts'
-import { subjects } from '../../../protocol/subjects.ts'
 import {
   type LoginsRevision,
   loginsHoldMs,
   type TaskLogin,
   validateLoginsCall,
-} from '../../../protocol/task-logins.ts'
+} from '../../../protocol/access/task-logins.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
+import { errorReply } from '../../../protocol/errors.ts'
+import { subjects } from '../../../protocol/subjects.ts'
 import { leaseMs } from '../../../protocol/work/logins.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import type { Issuer } from '../../../src/security/broker/task-logins.ts'

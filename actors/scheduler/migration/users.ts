@@ -1,5 +1,5 @@
 /** Up to release 0.9.0, a task that named no user ran as the user of the scheduler's framework. */
-import { taskUser } from '../../../protocol/task-user.ts'
+import { taskUser } from '../../../protocol/agent/task-user.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import { partsOf, tasksOf } from '../../../src/workloads/parts.ts'
 import type { TaskDocument } from '../../../src/workloads/spec.ts'

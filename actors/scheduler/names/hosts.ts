@@ -1,8 +1,8 @@
 /** The addresses that may reach private ports: the agents' and the proxies' addresses. */
 
-import { decode } from '../../../protocol/codec.ts'
-import type { ClusterEvent } from '../../../protocol/events.ts'
-import type { NameEntry } from '../../../protocol/names.ts'
+import { decode } from '../../../protocol/encoding/codec.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
+import type { NameEntry } from '../../../protocol/network/names.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import { isIpAddress } from '../../../src/base/input/ip-address.ts'

@@ -5,7 +5,7 @@ import {
   NAME_BUCKETS,
   type NameEntry,
   validateNamesCall,
-} from '../../../protocol/names.ts'
+} from '../../../protocol/network/names.ts'
 import { err } from '../../../protocol/result.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { bucketOf, digestOf, toggleDigest } from '../../../src/names/digests.ts'

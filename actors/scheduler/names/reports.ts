@@ -1,5 +1,9 @@
 /** What agents report of their hosts' rules. Nothing is stored, because they repeat it for a new leader. */
-import { type NameEntry, REFUSALS_KEPT_SECONDS, type Refusal } from '../../../protocol/names.ts'
+import {
+  type NameEntry,
+  REFUSALS_KEPT_SECONDS,
+  type Refusal,
+} from '../../../protocol/network/names.ts'
 import { isIpAddress } from '../../../src/base/input/ip-address.ts'
 
 const SENDERS_MAX = 100

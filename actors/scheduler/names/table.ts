@@ -1,7 +1,7 @@
-/** Keeps the table of names, and tells agents about it (protocol/names.ts). */
+/** Keeps the table of names, and tells agents about it (protocol/network/names.ts). */
 
-import { encode } from '../../../protocol/codec.ts'
-import { type HostReport, keyOfEntry, type NameEntry } from '../../../protocol/names.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
+import { type HostReport, keyOfEntry, type NameEntry } from '../../../protocol/network/names.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import type { Context } from '../../../src/runtime/index.ts'

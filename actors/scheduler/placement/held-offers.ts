@@ -4,8 +4,12 @@
  * looks empty.
  */
 
-import { blocksOthers, heldOffersText, holdersAmong } from '../../../protocol/held-offers.ts'
 import { GetFrameworks } from '../../../protocol/operator/index.ts'
+import {
+  blocksOthers,
+  heldOffersText,
+  holdersAmong,
+} from '../../../protocol/scheduler/held-offers.ts'
 import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
 import type { Reason } from '../../../protocol/work/index.ts'
 import { amountsIn, excessOf, toAmounts } from '../../../src/workloads/fit/amounts.ts'

@@ -7,8 +7,9 @@
  * Example: a Spark driver runs and wants 2 executors, but other work fills the cluster. The
  * driver's task looks healthy, and yet it makes no progress.
  */
-import type { Reply } from '../../../protocol/message.ts'
+
 import { ExplainOffers, GetFrameworks } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { readList } from '../core/requests.ts'
 import { afterEach, type Core } from '../core/state.ts'
 import { executorsOf } from './driver-admission.ts'

@@ -9,9 +9,13 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { type NewerTask, type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
 import type { Offer } from '../../../protocol/v1/index.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
+import {
+  type NewerTask,
+  type RestoreRecord,
+  restoreRecord,
+} from '../../../protocol/work/backups.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import { isLaunchedFrom } from '../core/labels.ts'
 import { saveWorkload, scheduleEvaluation, whenSaved } from '../core/state.ts'

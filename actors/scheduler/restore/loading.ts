@@ -1,7 +1,7 @@
-/** Reads the records, unless a restore is writing them (protocol/restore.ts). */
-import { unpack } from '../../../protocol/codec.ts'
-import { type RestoreRecord, restoreRecord } from '../../../protocol/restore.ts'
-import { FetchVariable } from '../../../protocol/state.ts'
+/** Reads the records, unless a restore is writing them (protocol/work/backups.ts). */
+import { unpack } from '../../../protocol/encoding/codec.ts'
+import { FetchVariable } from '../../../protocol/state/index.ts'
+import { type RestoreRecord, restoreRecord } from '../../../protocol/work/backups.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'
 import { loadRecords, type StoredRecord, storedAs } from '../core/store.ts'
 

@@ -1,6 +1,7 @@
 /** Asks the master what runs where. */
-import type { Reply } from '../../../protocol/message.ts'
+
 import { GetTasks, type MasterTasks } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import type { Task } from '../../../protocol/v1/task.ts'

@@ -1,10 +1,10 @@
 /**
- * Keeps the keys of the secrets on this node's disk (protocol/secret-keys.ts), one file for each. It
+ * Keeps the keys of the secrets on this node's disk (protocol/access/secret-keys.ts), one file for each. It
  * reads the directory for every request, so it also finds a key that an operator has put there.
  */
 
 import { posix } from 'node:path'
-import { ExchangeKeys, KEY_BYTES, keyringId } from '../../../protocol/secret-keys.ts'
+import { ExchangeKeys, KEY_BYTES, keyringId } from '../../../protocol/access/secret-keys.ts'
 import { inOrder } from '../../../src/base/in-order.ts'
 import { type ChildSpec, child, type Disk, table } from '../../../src/runtime/index.ts'
 import { idOfKey } from '../../../src/security/secrets/index.ts'

@@ -3,11 +3,12 @@
  * and gives each keyring those that it lacks. A key is used only when a quorum has it, so every
  * later leader finds it.
  */
+
+import { ExchangeKeys, KEY_BYTES, keyringId } from '../../../protocol/access/secret-keys.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import { Positions } from '../../../protocol/log.ts'
-import { schedulerLogId } from '../../../protocol/restore.ts'
+import { Positions } from '../../../protocol/log/index.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
-import { ExchangeKeys, KEY_BYTES, keyringId } from '../../../protocol/secret-keys.ts'
+import { schedulerLogId } from '../../../protocol/work/backups.ts'
 import { type Context, pid } from '../../../src/runtime/index.ts'
 import { idOfKey } from '../../../src/security/secrets/index.ts'
 

@@ -3,14 +3,15 @@
  * all values with it, and drops every other key. The last two steps follow from the record, so a new
  * leader finishes them, and a key that returns with a scheduler or a backup is dropped again.
  */
-import { err, ok } from '../../../protocol/result.ts'
+
 import {
   checkReplaceKey,
   type KeyReplaced,
   keyRecord,
   type ReplaceKey,
   replaceKeySubject,
-} from '../../../protocol/secret-keys.ts'
+} from '../../../protocol/access/secret-keys.ts'
+import { err, ok } from '../../../protocol/result.ts'
 import { type Encrypted, encrypt } from '../../../src/security/secrets/index.ts'
 import { invalid } from '../core/reasons.ts'
 import { serve } from '../core/requests.ts'

@@ -5,7 +5,7 @@
  * A counter grows by what each instance has added since its last report. If one reports 70 turns after 50, the total
  * grows by 20. If it restarts and reports 5, the total grows by 5. So a total never falls when an instance ends.
  */
-import { checker } from '../../../protocol/message.ts'
+import { checker } from '../../../protocol/schemas/message.ts'
 import {
   type EntityMetrics,
   METERED_TYPES_MAX,

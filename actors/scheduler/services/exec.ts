@@ -1,12 +1,13 @@
-/** Runs a command inside a running instance, as `meseta task exec` does (protocol/sessions.ts). */
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
-import { err, ok, type Result } from '../../../protocol/result.ts'
+/** Runs a command inside a running instance, as `meseta task exec` does (protocol/agent/sessions.ts). */
+
 import {
   OpenSession,
   ReadSession,
   WriteSession,
   writeSessionBytesMax,
-} from '../../../protocol/sessions.ts'
+} from '../../../protocol/agent/sessions.ts'
+import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerId } from '../../../protocol/v1/ids.ts'
 import type { Context } from '../../../src/runtime/index.ts'

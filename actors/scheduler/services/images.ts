@@ -1,7 +1,7 @@
 /** Learns the digests of images from agents: those that instances have, and the newest ones of their names. */
 
-import { INSPECTION_MS, InspectImage } from '../../../protocol/image-inspection.ts'
-import type { Reply } from '../../../protocol/message.ts'
+import { INSPECTION_MS, InspectImage } from '../../../protocol/agent/image-inspection.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import type { TaskStatus } from '../../../protocol/v1/index.ts'
 import type { NewestImage } from '../../../protocol/work/index.ts'
 import { roleOfName, splitTaskId } from '../../../protocol/work/names.ts'

@@ -2,7 +2,7 @@
  * Reads the problems and metrics that the nodes of services report (protocol/work/problems.ts). No placement depends on them.
  * Nothing is stored, because a new leader reads them again.
  */
-import { checker } from '../../../protocol/message.ts'
+import { checker } from '../../../protocol/schemas/message.ts'
 import {
   ENTITY_METRICS_BYTES_MAX,
   ENTITY_METRICS_FILE,

@@ -2,7 +2,7 @@
  * Keeps the instances that hold a service's replicated state (actors/state/replicated). A replica leaves
  * the state by itself when it restarts with a lower `state_replicas`. Until then, its instance must not go away.
  */
-import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol/state.ts'
+import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol/state/index.ts'
 import type { Reason, StateReplicas } from '../../../protocol/work/index.ts'
 import { nodeNameOf } from '../../../protocol/work/names.ts'
 import { quorumWarning, regainQuorum } from '../../../src/health/quorums.ts'

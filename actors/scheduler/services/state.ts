@@ -1,6 +1,6 @@
 /** The part that runs services. Each has its own record (service.ts). This is what they share. */
 
-import type { Route, UnservedPort } from '../../../protocol/routes.ts'
+import type { Route, UnservedPort } from '../../../protocol/network/routes.ts'
 import type { NodeProblems } from '../../../protocol/work/problems.ts'
 import type { RouteHolders } from '../../../src/workloads/route-claims.ts'
 import type { Core } from '../core/state.ts'

@@ -1,7 +1,7 @@
 /** Deletes what a transfer leaves: the former volumes, or after a failure the new ones. */
 
+import { CloseVolumes } from '../../../protocol/agent/volume-copies.ts'
 import { DestroyVolumes, UnreserveResources } from '../../../protocol/operator/index.ts'
-import { CloseVolumes } from '../../../protocol/volume-copies.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { idOf, type SurveyedAgent } from '../core/survey.ts'

@@ -2,7 +2,7 @@
  * Carries out a transfer. The data is copied while the instance runs. Then the instance stops, and
  * only the changes follow. Its record gets the new volumes when they are complete and verified.
  */
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+
 import {
   type CopiedPiece,
   CopyVolumes,
@@ -11,7 +11,8 @@ import {
   RemoveSnapshots,
   SwapSnapshots,
   SwitchVolumes,
-} from '../../../protocol/volume-copies.ts'
+} from '../../../protocol/agent/volume-copies.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { transferLeaseMs } from '../../../protocol/work/index.ts'
 import { counted } from '../../../src/base/counted.ts'
 import type { VolumeBinding } from '../core/groups.ts'

@@ -1,6 +1,7 @@
 /** Tells the agents of a transfer whose files they copy. */
-import type { Payload } from '../../../protocol/message.ts'
-import type { OpenVolumes } from '../../../protocol/volume-copies.ts'
+
+import type { OpenVolumes } from '../../../protocol/agent/volume-copies.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { tasksOf } from '../../../src/workloads/parts.ts'
 import type { Workload } from '../core/workload.ts'
 import { usersOf } from '../data/holders.ts'

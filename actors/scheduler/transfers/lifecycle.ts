@@ -3,8 +3,8 @@
  * new leader gives up a transfer that has not begun to switch.
  */
 import type { Failure } from '../../../protocol/errors.ts'
-import type { Payload } from '../../../protocol/message.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { ContinueTransfer } from '../../../protocol/work/index.ts'
 import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
 import { conflict, invalid, notFound } from '../core/reasons.ts'

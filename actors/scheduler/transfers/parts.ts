@@ -1,6 +1,6 @@
 /** The instances and the named storage whose data a transfer copies. */
 
-import type { Payload } from '../../../protocol/message.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { StartTransfer } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'

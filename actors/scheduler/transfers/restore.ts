@@ -6,9 +6,10 @@
  *   preparing ─ switch → checking → switching → switched ─ load → loading ─ commit → committed
  *       └─── any failure, a full disk, or a silent caller ───→ reverting → reverted
  */
+
+import { reserveSuffix } from '../../../protocol/agent/volume-copies.ts'
 import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import { reserveSuffix } from '../../../protocol/volume-copies.ts'
 import { replacedDataMax, type WorkRestore } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { conflict, notFound } from '../core/reasons.ts'

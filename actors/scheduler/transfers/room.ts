@@ -1,5 +1,5 @@
 /** Reverts a restore that fills a disk. Its load may hang there, or hide its errors and succeed. */
-import { CheckRoom, reserveSuffix } from '../../../protocol/volume-copies.ts'
+import { CheckRoom, reserveSuffix } from '../../../protocol/agent/volume-copies.ts'
 import { fullDisksText } from '../../../protocol/work/index.ts'
 import { bindingOf } from '../data/holders.ts'
 import type { OpenRestore, Restore } from '../data/restore.ts'

@@ -1,12 +1,12 @@
 /** Makes the agents follow the record of a service's restores (restore.ts), one step at a time. */
 
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import {
   CloseVolumes,
   MakeSnapshots,
   RemoveSnapshots,
   SwapSnapshots,
-} from '../../../protocol/volume-copies.ts'
+} from '../../../protocol/agent/volume-copies.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { restoreLeaseMs } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { invariant } from '../../../src/base/invariant.ts'

@@ -4,8 +4,8 @@
  */
 
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { Context } from '../../../src/runtime/index.ts'
 import { type Addressee, ask } from '../core/requests.ts'

@@ -1,6 +1,6 @@
 /** The last step of a transfer, which a new leader completes. */
 
-import { SwitchVolumes } from '../../../protocol/volume-copies.ts'
+import { SwitchVolumes } from '../../../protocol/agent/volume-copies.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { afterEach } from '../core/state.ts'
 import { idOf } from '../core/survey.ts'

@@ -5,9 +5,9 @@
  * own membership as the settings want it (next-step.ts), and passes requests on (forwarding.ts).
  */
 import { setup } from 'xstate'
-import { ChangeMembers, Initialize, Positions } from '../../../protocol/log.ts'
-import type { Reply } from '../../../protocol/message.ts'
-import { ListVariables, LocateState, stateMessages } from '../../../protocol/state.ts'
+import { ChangeMembers, Initialize, Positions } from '../../../protocol/log/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
+import { ListVariables, LocateState, stateMessages } from '../../../protocol/state/index.ts'
 import {
   type ChildSpec,
   type Context,

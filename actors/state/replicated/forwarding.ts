@@ -1,6 +1,6 @@
 /** Passes a request on to the replica that serves all nodes, and tries again while that changes. */
 import { failure } from '../../../protocol/errors.ts'
-import type { stateMessages } from '../../../protocol/state.ts'
+import type { stateMessages } from '../../../protocol/state/index.ts'
 import {
   type AskError,
   type Context,

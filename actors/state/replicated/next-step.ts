@@ -5,7 +5,7 @@
  * The others join through the log's own changes of members. Each node adds or removes only itself, so nodes with
  * different settings, as in a rolling update, never undo each other's changes.
  */
-import type { Ensemble, Status } from '../../../protocol/log.ts'
+import type { Ensemble, Status } from '../../../protocol/log/index.ts'
 import { WRITER_LAG, WRITER_STALLED_MS_MAX } from '../state.ts'
 import type { Settings } from './settings.ts'
 

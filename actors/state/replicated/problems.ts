@@ -1,6 +1,6 @@
 /** Collects the problems of a node for `meseta status` (protocol/work/problems.ts), and watches the size of its state. */
 import Type from 'typebox'
-import { message } from '../../../protocol/message.ts'
+import { message } from '../../../protocol/schemas/message.ts'
 import { NodeProblems } from '../../../protocol/work/problems.ts'
 import { type Context, type Disk, pid } from '../../../src/runtime/index.ts'
 import type { Settings } from './settings.ts'

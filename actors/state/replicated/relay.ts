@@ -3,8 +3,8 @@
  * the next, and the two would depose each other with each request. So it first asks the others whether the
  * server still answers them, and then relays through one of those.
  */
-import type { Reply } from '../../../protocol/message.ts'
-import { LocateState } from '../../../protocol/state.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
+import { LocateState } from '../../../protocol/state/index.ts'
 import { type Context, type Pid, parsePid, pid } from '../../../src/runtime/index.ts'
 import { isServing, type Route, SERVER_ID } from './forwarding.ts'
 

@@ -1,6 +1,6 @@
 /** Which nodes hold a replicated state: the ones the scheduler names, or the program's nodes. */
 import { resolve } from 'node:path'
-import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol/state.ts'
+import { STATE_NODES, STATE_REPLICAS, STATE_STORAGE_MB } from '../../../protocol/state/index.ts'
 import { PROBLEMS_FILE } from '../../../protocol/work/problems.ts'
 import { mebibyte } from '../../../src/base/bytes.ts'
 import type { Context } from '../../../src/runtime/index.ts'

@@ -8,7 +8,7 @@
  * checked against them.
  */
 import { crc32 } from 'node:zlib'
-import { packAfter } from '../../../protocol/codec.ts'
+import { packAfter } from '../../../protocol/encoding/codec.ts'
 import { DiskError, type Store, type StoreOperation } from '../../runtime/ports.ts'
 
 /** Sorts after the keys of all values. */

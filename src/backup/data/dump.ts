@@ -5,7 +5,7 @@
  * its user, and comes from the version that this instance runs. Its author could start that instance anyway.
  */
 import { randomUUID } from 'node:crypto'
-import { OpenSession } from '../../../protocol/sessions.ts'
+import { OpenSession } from '../../../protocol/agent/sessions.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { callTo, explainExitCode } from '../../cluster/exec.ts'
 import { type Input, readSession, type SessionCall, writeSession } from '../../cluster/session.ts'

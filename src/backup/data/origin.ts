@@ -2,9 +2,9 @@
  * Tells whether a backup is of this cluster. Most clusters have the same name, so this compares the ids
  * of their schedulers' frameworks. A restored cluster keeps those.
  */
-import { unpack } from '../../../protocol/codec.ts'
-import { frameworkRecord } from '../../../protocol/restore.ts'
-import { GetScheduler } from '../../../protocol/scheduler-identity.ts'
+import { unpack } from '../../../protocol/encoding/codec.ts'
+import { frameworkRecord } from '../../../protocol/work/backups.ts'
+import { GetScheduler } from '../../../protocol/work/identity.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { callScheduler } from '../../submit/client.ts'
 import type { Contents } from '../file.ts'

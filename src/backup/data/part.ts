@@ -1,7 +1,7 @@
 /** The data of a service, or of one instance, as a part of a backup. Its bytes are in a section. */
 import Type, { type Static } from 'typebox'
-import { checker } from '../../../protocol/message.ts'
-import { Uint32 } from '../../../protocol/schema.ts'
+import { checker } from '../../../protocol/schemas/message.ts'
+import { Uint32 } from '../../../protocol/schemas/schema.ts'
 import type { ClusterClient, ConnectionOptions } from '../../cluster/connection.ts'
 import { bytesText } from '../../terminal/amounts.ts'
 import type { PartFormat } from '../parts.ts'

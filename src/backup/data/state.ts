@@ -1,5 +1,5 @@
 /** The replicated state of a service in a section. Each frame is a page of variables, in MessagePack. */
-import { pack, unpack } from '../../../protocol/codec.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
 import { type Reach, withActors } from '../../cluster/service-actors.ts'
 import { findState, type RemoteState } from '../../cluster/states.ts'
 import { restoreState } from '../state-copy.ts'

@@ -2,7 +2,7 @@
  * The storage of an instance in a section. Each frame is a piece of the stream that its agent sends
  * (containers/volumes/items.ts), so no file is ever on the backup's disk without encryption.
  */
-import { encode } from '../../../protocol/codec.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import { qualifyName, shortName } from '../../../protocol/work/names.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { type Item, itemsOf } from '../../containers/volumes/items.ts'

@@ -1,5 +1,5 @@
 /** The scheduler's marks on data whose restore has not finished. Such data may be empty or partial. */
-import type { Payload } from '../../../protocol/message.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { MarkRestore, type Unrestored } from '../../../protocol/work/index.ts'
 import { defined } from '../../base/defined.ts'
 import { callScheduler, describeService } from '../../submit/client.ts'

@@ -3,8 +3,8 @@
  * volume, and last the SHA-256 of all bytes before it.
  */
 import Type, { type Static } from 'typebox'
-import { message } from '../../../protocol/message.ts'
-import { Uint32, Uint64 } from '../../../protocol/schema.ts'
+import { message } from '../../../protocol/schemas/message.ts'
+import { Uint32, Uint64 } from '../../../protocol/schemas/schema.ts'
 import { Owner } from '../../containers/volumes/items.ts'
 
 export const descriptionName = 'meseta-storage.json'

@@ -1,6 +1,6 @@
 /** Saves, restores and moves the storage of an instance, with the scheduler (protocol/work/transfers.ts). */
 
-import type { Payload, Reply } from '../../../protocol/message.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
 import {
   ContinueTransfer,
   StartTransfer,

@@ -1,7 +1,7 @@
 /** What a framework and its master have said to each other, as the relay has seen it. */
-import { decode } from '../../../protocol/codec.ts'
+import { decode } from '../../../protocol/encoding/codec.ts'
 import type { ErrorReply } from '../../../protocol/errors.ts'
-import { type Call, type Event, validateCall } from '../../../protocol/scheduler.ts'
+import { type Call, type Event, validateCall } from '../../../protocol/scheduler/index.ts'
 import { defaultCluster, subjects } from '../../../protocol/subjects.ts'
 import { answersOffer, offerIdsIn, readEvent } from '../scheduler-messages.ts'
 import type { Frame, Listener } from './relay.ts'

@@ -1,6 +1,6 @@
 /** What the checks see of a framework, and the verdicts that they reach. */
-import { formatOf } from '../../../protocol/codec.ts'
-import type { Call, EventOf } from '../../../protocol/scheduler.ts'
+import { formatOf } from '../../../protocol/encoding/codec.ts'
+import type { Call, EventOf } from '../../../protocol/scheduler/index.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { tasksIn } from '../scheduler-messages.ts'
 import type { Trial } from './trial.ts'

@@ -1,5 +1,5 @@
 /** The checks in which a framework loses its subscription, and must find its tasks again. */
-import type { Call } from '../../../protocol/scheduler.ts'
+import type { Call } from '../../../protocol/scheduler/index.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import { counted } from '../../base/counted.ts'
 import { tasksIn } from '../scheduler-messages.ts'

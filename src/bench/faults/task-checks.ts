@@ -1,6 +1,6 @@
 /** The checks in which tasks are lost, dropped, killed or fail, while the framework stays subscribed. */
-import { encode } from '../../../protocol/codec.ts'
-import type { Call } from '../../../protocol/scheduler.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
+import type { Call } from '../../../protocol/scheduler/index.ts'
 import { isTerminal, type TaskStatus } from '../../../protocol/v1/status.ts'
 import { atMostOnceLabel, type TaskInfo } from '../../../protocol/v1/task.ts'
 import { counted } from '../../base/counted.ts'

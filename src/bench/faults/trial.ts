@@ -1,8 +1,8 @@
 /** The cluster of one check: brokers, a master, a gateway, simulated agents and the user's program, and what can be done to them. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { encode } from '../../../protocol/codec.ts'
-import type { Reply } from '../../../protocol/message.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import type { GetTasks } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { defaultCluster, subjects } from '../../../protocol/subjects.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import { askList, type Carrier } from '../../framework/operator-calls.ts'

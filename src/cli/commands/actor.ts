@@ -1,7 +1,7 @@
 /** `meseta actor`: the actors of every node, as reported by the nodes. */
 import Type from 'typebox'
-import { message } from '../../../protocol/message.ts'
 import type { ActorInfo, NodeInfo } from '../../../protocol/node.ts'
+import { message } from '../../../protocol/schemas/message.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'

@@ -1,4 +1,4 @@
-import type { AuditRecord } from '../../../protocol/audit.ts'
+import type { AuditRecord } from '../../../protocol/access/audit.ts'
 import { usage } from '../../base/command-error.ts'
 import { readAudit } from '../../cluster/audit.ts'
 import * as option from '../../settings/option.ts'

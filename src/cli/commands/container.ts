@@ -1,7 +1,7 @@
 /** `meseta container`: standalone containers on one agent. The commands are named like docker's. */
 
 import { randomUUID } from 'node:crypto'
-import { containerIdOf, containerName } from '../../../protocol/container-names.ts'
+import { containerIdOf, containerName } from '../../../protocol/agent/container-names.ts'
 import {
   KillContainer,
   LaunchContainer,

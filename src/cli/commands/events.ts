@@ -1,12 +1,12 @@
 /** `meseta events`: events of the cluster, live. */
 
 import Type from 'typebox'
-import { decode } from '../../../protocol/codec.ts'
+import { decode } from '../../../protocol/encoding/codec.ts'
 import {
   type ClusterEvent,
   type ClusterEventOf,
   validateClusterEvent,
-} from '../../../protocol/events.ts'
+} from '../../../protocol/master/events.ts'
 import type { AgentInfo } from '../../../protocol/v1/agent.ts'
 import { type ScalingEvent, validateScalingEvent } from '../../../protocol/work/scaling.ts'
 import * as option from '../../settings/option.ts'

@@ -1,11 +1,11 @@
-import type { OfferGrant } from '../../../protocol/offer-grants.ts'
+import { loginKinds } from '../../../protocol/access/task-logins.ts'
+import type { OfferGrant } from '../../../protocol/master/offer-grants.ts'
 import {
   ExplainOffers,
   GetTasks,
   type OfferExplanation,
   Teardown,
 } from '../../../protocol/operator/index.ts'
-import { loginKinds } from '../../../protocol/task-logins.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import { findAgent } from '../../cluster/agents.ts'

@@ -1,6 +1,6 @@
 import Type from 'typebox'
-import { preemptionFlags } from '../../../protocol/preemption.ts'
-import { authorityVariable } from '../../../protocol/servers.ts'
+import { authorityVariable } from '../../../protocol/hosts/servers.ts'
+import { preemptionFlags } from '../../../protocol/master/preemption.ts'
 import { defaultCluster } from '../../../protocol/subjects.ts'
 import { authorityIn, openBackup, restoreBackup } from '../../backup/index.ts'
 import { usage } from '../../base/command-error.ts'

@@ -1,6 +1,6 @@
 /** `meseta server`: the servers of a cluster that `meseta init` has made. */
 
-import type { Leader } from '../../../protocol/leader.ts'
+import type { Leader } from '../../../protocol/master/leader.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { hostPortText } from '../../base/input/address.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'

@@ -6,7 +6,7 @@ import {
   FetchVariable,
   FetchVariables,
   StoreVariable,
-} from '../../../protocol/state.ts'
+} from '../../../protocol/state/index.ts'
 import { restoreState, saveState, withSavedFile } from '../../backup/state-copy.ts'
 import { snapshotReader, stateReader } from '../../backup/state-reading.ts'
 import { CommandError, commandError, usage } from '../../base/command-error.ts'

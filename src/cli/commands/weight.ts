@@ -1,11 +1,12 @@
 /** `meseta weight`: the share of each role relative to others. */
-import type { Reply } from '../../../protocol/message.ts'
+
 import {
   GetWeights,
   RemoveWeights,
   UpdateWeights,
   type WeightInfo,
 } from '../../../protocol/operator/index.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { usage } from '../../base/command-error.ts'
 import { namesIn, notFound } from '../../cluster/ids.ts'
 import { parseWeights } from '../../resources/weights.ts'

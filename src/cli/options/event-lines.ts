@@ -1,5 +1,5 @@
 /** The output of commands that show events as they happen. */
-import { toJson } from '../../../protocol/json.ts'
+import { toJson } from '../../../protocol/encoding/json.ts'
 import { nextSignal } from '../../base/signals.ts'
 import type { OutputFormat } from '../../terminal/listing.ts'
 import type { Terminal } from '../../terminal/terminal.ts'

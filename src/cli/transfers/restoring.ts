@@ -1,5 +1,5 @@
 /** The order in which a restore takes its parts, and what it says about them. */
-import { teamUids } from '../../../protocol/teams.ts'
+import { teamUids } from '../../../protocol/access/teams.ts'
 import { type Instance, titleOf } from '../../backup/storage/index.ts'
 import { mebibyte } from '../../base/bytes.ts'
 import { CommandError } from '../../base/command-error.ts'

@@ -3,8 +3,8 @@
  * profile decides by capabilities and processor, which the filter cannot.
  */
 
-import { isObject } from '../../../protocol/is-object.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
 import { defined } from '../../base/defined.ts'
 
 interface Condition {

@@ -9,9 +9,9 @@
  */
 import { createHash } from 'node:crypto'
 import Type, { type Static } from 'typebox'
-import { callLimits, decode, encode } from '../../../protocol/codec.ts'
-import { type AnyOf, member, validator } from '../../../protocol/family.ts'
-import { Bytes, Double, mapOf, Uint32, Uint64 } from '../../../protocol/schema.ts'
+import { callLimits, decode, encode } from '../../../protocol/encoding/codec.ts'
+import { type AnyOf, member, validator } from '../../../protocol/schemas/family.ts'
+import { Bytes, Double, mapOf, Uint32, Uint64 } from '../../../protocol/schemas/schema.ts'
 
 export const BLOCK_BYTES = 256 * 1024
 /** A piece ends with the item that reaches this. */

@@ -1,5 +1,5 @@
 /** The requests to the program that reads or writes volumes. The first one is its job. */
-import type { CopiedPiece } from '../../../protocol/volume-copies.ts'
+import type { CopiedPiece } from '../../../protocol/agent/volume-copies.ts'
 import { installedFile } from '../../installed.ts'
 import type { Owners } from './owners.ts'
 

@@ -1,6 +1,7 @@
 /** What a login may read from a volume and put into it: no more than the service's tasks could. Pure. */
-import { taskUser } from '../../../protocol/task-user.ts'
-import { teamUids } from '../../../protocol/teams.ts'
+
+import { teamUids } from '../../../protocol/access/teams.ts'
+import { taskUser } from '../../../protocol/agent/task-user.ts'
 import type { Begin, Entry, Owner, VolumeUsers } from './items.ts'
 
 export interface Owners {

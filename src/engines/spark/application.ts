@@ -1,8 +1,8 @@
 /** Runs one SparkContext as a framework, and tells the user what stands in its way. */
 
 import { setTimeout as pause } from 'node:timers/promises'
+import { frameworkVariables } from '../../../protocol/access/task-logins.ts'
 import { ReadFile } from '../../../protocol/operator/index.ts'
-import { frameworkVariables } from '../../../protocol/task-logins.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { systemClock, systemPorts } from '../../adapters/index.ts'

@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync } from 'node:fs
 import { constants, tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { loginTags } from '../../../protocol/teams.ts'
+import { loginTags } from '../../../protocol/access/teams.ts'
 import {
   GetRun,
   GetRunTasks,

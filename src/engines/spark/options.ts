@@ -1,7 +1,7 @@
 /** The options of `meseta spark`: spark-submit's options, and a few about the cluster. Pure. */
 
 import Type, { type TString } from 'typebox'
-import { frameworkVariables } from '../../../protocol/task-logins.ts'
+import { frameworkVariables } from '../../../protocol/access/task-logins.ts'
 import { usage } from '../../base/command-error.ts'
 import { formatFault, parseAttributes } from '../../resources/index.ts'
 import type { Values } from '../../settings/settings.ts'

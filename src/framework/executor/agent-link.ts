@@ -4,8 +4,8 @@
  * `_agent_link.py` is its twin.
  */
 import { randomBytes } from 'node:crypto'
-import { encode } from '../../../protocol/codec.ts'
-import type { Event } from '../../../protocol/executor.ts'
+import type { Event } from '../../../protocol/agent/executor.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'
 import { hex } from '../../base/uuid.ts'

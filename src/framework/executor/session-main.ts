@@ -1,6 +1,7 @@
 /** The thread of an executor's session: its connection to the broker, and its clock. */
-import { decode } from '../../../protocol/codec.ts'
-import type { Event } from '../../../protocol/executor.ts'
+
+import type { Event } from '../../../protocol/agent/executor.ts'
+import { decode } from '../../../protocol/encoding/codec.ts'
 import { parentThread, writeErrorNow } from '../../adapters/system/own-process.ts'
 import { sleep } from '../../base/time.ts'
 import { type Connection, TransportError } from '../../runtime/ports.ts'

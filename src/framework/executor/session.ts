@@ -5,7 +5,7 @@
  * Nothing can stop a function that ignores its kill. The session abandons it after the grace period,
  * and ends the process as soon as no other task runs.
  */
-import type { Event } from '../../../protocol/executor.ts'
+import type { Event } from '../../../protocol/agent/executor.ts'
 import { clipped, excessText } from '../../../protocol/sizes.ts'
 import type { KillPolicy } from '../../../protocol/v1/command.ts'
 import type { TaskInfo } from '../../../protocol/v1/task.ts'

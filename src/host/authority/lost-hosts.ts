@@ -1,7 +1,8 @@
 /** Ends what a cluster still grants to hosts that are lost: their agents and their logins. */
+
+import { keyEnd } from '../../../protocol/hosts/servers.ts'
 import { loginKeyAnnotation, type NodeInfo } from '../../../protocol/node.ts'
 import { type AgentHealth, MarkAgentGone } from '../../../protocol/operator/index.ts'
-import { keyEnd } from '../../../protocol/servers.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { agentsOf, idOf } from '../../cluster/agents.ts'
 import { type ClusterClient, withCluster } from '../../cluster/connection.ts'

@@ -1,6 +1,6 @@
 /** Whether the resolver of this host has loaded the rules that its tasks need. */
 import { readdirSync, statSync } from 'node:fs'
-import type { NameTable } from '../../../protocol/names.ts'
+import type { NameTable } from '../../../protocol/network/names.ts'
 import { attempt } from '../../base/attempt.ts'
 import type { namesFiles, ResolverStatus } from '../../names/directory.ts'
 import { pendingSuffix, RULES_MS_MAX } from '../../names/policy/local-task.ts'

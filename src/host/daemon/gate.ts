@@ -1,5 +1,5 @@
 /** Keeps a daemon out of a cluster that still has nodes from before the previous release. */
-import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
+import { type ServerList, serverPaths } from '../../../protocol/hosts/servers.ts'
 import { withCluster } from '../../cluster/connection.ts'
 import { type NodeRelease, refuseOldNodes, releasesOfNodes } from '../../cluster/old-nodes.ts'
 import { ignoreRefusal } from '../../cluster/refusals.ts'

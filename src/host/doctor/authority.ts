@@ -1,7 +1,7 @@
 /** What an operator who has the keys of the cluster should renew. */
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { loginTags } from '../../../protocol/teams.ts'
+import { loginTags } from '../../../protocol/access/teams.ts'
 import { Authority, type Issued } from '../../security/broker/authority.ts'
 import { claimsOf, sharesInbox } from '../../security/broker/tokens.ts'
 import type { Finding } from './finding.ts'

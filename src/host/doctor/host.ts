@@ -12,7 +12,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { isNearlyFull } from '../../../protocol/disk-space.ts'
+import { isNearlyFull } from '../../../protocol/agent/disk-space.ts'
 import { mebibyte } from '../../base/bytes.ts'
 import type { Host } from '../files/host.ts'
 import { agentDirectory } from '../files/identity.ts'

@@ -1,7 +1,8 @@
 /** Nodes whose full mailboxes have lately dropped messages. */
-import { checker } from '../../../protocol/message.ts'
+
 import { type NodeInfo, Overflow, overflowSuffix } from '../../../protocol/node.ts'
 import { ReadFile } from '../../../protocol/operator/index.ts'
+import { checker } from '../../../protocol/schemas/message.ts'
 import { GetInstances, type ServiceState } from '../../../protocol/work/index.ts'
 import { counted } from '../../base/counted.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'

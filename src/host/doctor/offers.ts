@@ -1,6 +1,6 @@
 /** Checks whether frameworks answer their offers. */
 
-import { heldOffersText, holdersAmong } from '../../../protocol/held-offers.ts'
+import { heldOffersText, holdersAmong } from '../../../protocol/scheduler/held-offers.ts'
 import type { FrameworkState } from '../../../protocol/v1/index.ts'
 import { expectsScheduler } from '../../../protocol/work/framework.ts'
 import { durationText } from '../../terminal/times.ts'

@@ -1,6 +1,7 @@
 /** Whether all nodes apply the same teams and rules. */
+
+import type { Policy } from '../../../protocol/access/teams.ts'
 import { GetAcls } from '../../../protocol/operator/index.ts'
-import type { Policy } from '../../../protocol/teams.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { counted } from '../../base/counted.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'

@@ -1,6 +1,6 @@
 /** Audit records of changes on a server. Those that no master takes wait on its disk for the daemon. */
 import { join } from 'node:path'
-import type { AuditRecord } from '../../../protocol/audit.ts'
+import type { AuditRecord } from '../../../protocol/access/audit.ts'
 import { unlessFull } from '../../adapters/storage/full-disk.ts'
 import { reportedRecords } from '../../cluster/audit.ts'
 import type { AuditEntry } from '../../security/audit/index.ts'

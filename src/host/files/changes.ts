@@ -2,7 +2,7 @@
  * Changes the shared authority. A version counts once the replicated state has stored it in place
  * of the one before. Only then do servers get it, so their copies may be old but never differ.
  */
-import { serverPaths } from '../../../protocol/servers.ts'
+import { serverPaths } from '../../../protocol/hosts/servers.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { sleep } from '../../base/time.ts'
 import { changesBetween } from '../../security/servers/changes.ts'

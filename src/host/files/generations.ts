@@ -1,6 +1,7 @@
 /** How servers tell each other their generations. docs/internals/servers.md has the rules. */
-import { checker } from '../../../protocol/message.ts'
-import { type Notice, Notices, serverPaths } from '../../../protocol/servers.ts'
+
+import { type Notice, Notices, serverPaths } from '../../../protocol/hosts/servers.ts'
+import { checker } from '../../../protocol/schemas/message.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { type Address, placesOf } from '../../security/servers/server.ts'
 import type { HttpsRequest } from '../ports/https.ts'

@@ -5,7 +5,7 @@
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import Type from 'typebox'
-import type { ServerList } from '../../../protocol/servers.ts'
+import type { ServerList } from '../../../protocol/hosts/servers.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import type { ConnectionOptions } from '../../cluster/connection.ts'
 import { Authority } from '../../security/broker/authority.ts'

@@ -3,7 +3,7 @@
  * machine that a host has left still matches its record, so it finds out from the servers.
  */
 import { isAbsolute, join } from 'node:path'
-import type { ServerList } from '../../../protocol/servers.ts'
+import type { ServerList } from '../../../protocol/hosts/servers.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { namesFiles } from '../../names/directory.ts'
 import type { Address } from '../../security/servers/server.ts'

@@ -2,7 +2,7 @@
  * Whether this host was declared lost. Only a server's list of lost logins shows that. A refused login
  * does not, because rotations and restores cause those too.
  */
-import { keyEnd, type ServerList } from '../../../protocol/servers.ts'
+import { keyEnd, type ServerList } from '../../../protocol/hosts/servers.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { claimsOf } from '../../security/broker/tokens.ts'
 import { generationOf } from '../../security/servers/generations.ts'

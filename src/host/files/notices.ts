@@ -1,6 +1,6 @@
 /** A host tells the servers that it has moved or left, or what fails on it. It has no token, so it signs with its login. */
-import { type HostNotice, type NoticeAnswer, signedPart } from '../../../protocol/hosts.ts'
-import { serverPaths } from '../../../protocol/servers.ts'
+import { type HostNotice, type NoticeAnswer, signedPart } from '../../../protocol/hosts/index.ts'
+import { serverPaths } from '../../../protocol/hosts/servers.ts'
 import { tokenIn } from '../../adapters/nats/user-token.ts'
 import { codeOf } from '../../base/command-error.ts'
 import type { NatsKeys } from '../../security/broker/keys.ts'

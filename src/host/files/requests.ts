@@ -1,6 +1,6 @@
 /** Requests to servers over HTTPS. It works while brokers do not, and before a host has a login. */
 import { join } from 'node:path'
-import { type ServerList, serverPaths } from '../../../protocol/servers.ts'
+import { type ServerList, serverPaths } from '../../../protocol/hosts/servers.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { hostPortText } from '../../base/input/address.ts'
 import type { Address } from '../../security/servers/server.ts'

@@ -6,7 +6,7 @@ import {
   isLater,
   type Notice,
   type ServerList,
-} from '../../../protocol/servers.ts'
+} from '../../../protocol/hosts/servers.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { poll } from '../../base/time.ts'
 import { successorIn } from '../../security/servers/generations.ts'

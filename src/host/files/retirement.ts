@@ -3,7 +3,7 @@
  * and never starts again. Then its directory gets another name, so the host is no longer a server.
  */
 import { join } from 'node:path'
-import type { Generation, Notice } from '../../../protocol/servers.ts'
+import type { Generation, Notice } from '../../../protocol/hosts/servers.ts'
 import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import { addressText, type Server } from '../../security/servers/server.ts'

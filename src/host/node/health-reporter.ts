@@ -2,9 +2,10 @@
  * Tells the leading master what a node sees of its replicas, of their peers and of its disk.
  * Because every replica watches all others, a link that is missing between two followers shows too.
  */
-import { decode, encode } from '../../../protocol/codec.ts'
-import { type DiskSpace, diskSpace } from '../../../protocol/disk-space.ts'
-import { type Ensemble, Positions } from '../../../protocol/log.ts'
+
+import { type DiskSpace, diskSpace } from '../../../protocol/agent/disk-space.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
+import { type Ensemble, Positions } from '../../../protocol/log/index.ts'
 import {
   GetReport,
   type HealthReport,

@@ -1,6 +1,6 @@
 /** Asks a hosted module periodically whether its node may stay in the cluster. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { decode, encode } from '../../../protocol/codec.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import type { Connection, Transport } from '../../runtime/ports.ts'
 import type { HostOptions } from './host.ts'
 

@@ -1,12 +1,12 @@
 /** The port to the nodes of a cluster: all that a server asks of them through its broker. */
 
-import type { AuditRecord } from '../../../protocol/audit.ts'
-import { Positions } from '../../../protocol/log.ts'
-import type { Reply } from '../../../protocol/message.ts'
+import type { AuditRecord } from '../../../protocol/access/audit.ts'
+import { authorityLog, authorityState, authorityVariable } from '../../../protocol/hosts/servers.ts'
+import { Positions } from '../../../protocol/log/index.ts'
 import type { NodeInfo } from '../../../protocol/node.ts'
 import { GetHealth, MarkAgentGone } from '../../../protocol/operator/index.ts'
-import { authorityLog, authorityState, authorityVariable } from '../../../protocol/servers.ts'
-import { FetchVariable, StoreVariable } from '../../../protocol/state.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
+import { FetchVariable, StoreVariable } from '../../../protocol/state/index.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import { agentsOf, idOf } from '../../cluster/agents.ts'
 import { reportAudit } from '../../cluster/audit.ts'

@@ -1,6 +1,6 @@
 /** The addresses of servers as people type them. */
 import { isIP, isIPv6 } from 'node:net'
-import { hostAddressPattern, serverPortMax } from '../../../protocol/servers.ts'
+import { hostAddressPattern, serverPortMax } from '../../../protocol/hosts/servers.ts'
 import { isLinkLocal } from '../../adapters/system/own-addresses.ts'
 import { usage } from '../../base/command-error.ts'
 import { parseHostPort } from '../../base/input/address.ts'

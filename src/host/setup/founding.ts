@@ -1,5 +1,5 @@
 /** Makes a host the first server of a new cluster, or of one that a backup restores. */
-import type { Generation } from '../../../protocol/servers.ts'
+import type { Generation } from '../../../protocol/hosts/servers.ts'
 import { usage } from '../../base/command-error.ts'
 import { checkCluster } from '../../cluster/connection.ts'
 import { agrees } from '../../cluster/ids.ts'

@@ -1,5 +1,5 @@
 /** The commands with which further hosts join. */
-import { preemptionFlags, preemptionNames } from '../../../protocol/preemption.ts'
+import { preemptionFlags, preemptionNames } from '../../../protocol/master/preemption.ts'
 import {
   type HostRole,
   newJoinToken,

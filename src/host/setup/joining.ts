@@ -1,7 +1,8 @@
 /** How a host gets its logins or new keys from a server, for `meseta join`. */
-import { preemptionFlags } from '../../../protocol/preemption.ts'
-import type { Admission, JoinRequest } from '../../../protocol/servers.ts'
-import { isLater, serverPaths } from '../../../protocol/servers.ts'
+
+import type { Admission, JoinRequest } from '../../../protocol/hosts/servers.ts'
+import { isLater, serverPaths } from '../../../protocol/hosts/servers.ts'
+import { preemptionFlags } from '../../../protocol/master/preemption.ts'
 import { CommandError, codeOf, usage } from '../../base/command-error.ts'
 import { refuseOldNodes } from '../../cluster/old-nodes.ts'
 import { parseJoinToken } from '../../security/servers/join-tokens.ts'

@@ -1,6 +1,6 @@
 /** `meseta host leave`. Each step can be repeated, and the files go last. */
 import { existsSync } from 'node:fs'
-import type { NoticeAnswer } from '../../../protocol/hosts.ts'
+import type { NoticeAnswer } from '../../../protocol/hosts/index.ts'
 import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { serverListOf } from '../../security/servers/shared-authority.ts'

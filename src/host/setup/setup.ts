@@ -1,12 +1,12 @@
 /** What `meseta init` and `meseta join` check before they change anything, and what they write. */
 import { dirname, sep } from 'node:path'
 import Type from 'typebox'
+import { type Admission, hostNamePattern, serverPortMax } from '../../../protocol/hosts/servers.ts'
 import {
   givenPreemption,
   type PreemptionOptions,
   preemptionOverrides,
-} from '../../../protocol/preemption.ts'
-import { type Admission, hostNamePattern, serverPortMax } from '../../../protocol/servers.ts'
+} from '../../../protocol/master/preemption.ts'
 import { CommandError, usage } from '../../base/command-error.ts'
 import { hostPortText, parseHostPort } from '../../base/input/address.ts'
 import { settingIn } from '../../security/broker/configuration.ts'

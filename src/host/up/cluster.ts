@@ -7,9 +7,9 @@
  */
 
 import { join } from 'node:path'
-import { decode } from '../../../protocol/codec.ts'
+import { decode } from '../../../protocol/encoding/codec.ts'
+import type { WorkEvent } from '../../../protocol/network/routes.ts'
 import type { MasterAgents } from '../../../protocol/operator/index.ts'
-import type { WorkEvent } from '../../../protocol/routes.ts'
 import { withoutCredentials } from '../../adapters/nats/address.ts'
 import { unlessFull } from '../../adapters/storage/full-disk.ts'
 import { replaceFile } from '../../adapters/storage/whole-file.ts'

@@ -3,7 +3,7 @@
  * so the agents of a host share it, and its rules stay while they are down.
  */
 import { readdirSync, rmSync } from 'node:fs'
-import type { NameTable } from '../../../protocol/names.ts'
+import type { NameTable } from '../../../protocol/network/names.ts'
 import { attempt } from '../../base/attempt.ts'
 import type { RecentRefusal } from '../directory.ts'
 import { run } from '../kernel.ts'

@@ -3,8 +3,8 @@
  * of this host outrank the table of names, which may still list one that has ended. Pure.
  */
 import { isIP, isIPv4, SocketAddress } from 'node:net'
-import { domainOf } from '../../../protocol/domains.ts'
-import type { NameEndpoint, NameEntry, NameTable } from '../../../protocol/names.ts'
+import { domainOf } from '../../../protocol/network/domains.ts'
+import type { NameEndpoint, NameEntry, NameTable } from '../../../protocol/network/names.ts'
 import type { NetworkPolicy, PolicyPort } from '../../../protocol/v1/network-policy.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { mayConnect, type Peer } from '../../resources/network-policy.ts'

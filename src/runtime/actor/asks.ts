@@ -3,7 +3,7 @@
  * answered. When it dies, the former are dropped and the latter are refused with ACTOR_DIED.
  */
 
-import { type Check, checker, type Message } from '../../../protocol/message.ts'
+import { type Check, checker, type Message } from '../../../protocol/schemas/message.ts'
 import type { Pid } from '../pid.ts'
 import type { Clock, TimerHandle } from '../ports.ts'
 import type { ReplyTo } from './context.ts'

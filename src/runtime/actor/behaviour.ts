@@ -5,7 +5,7 @@
  * actor logic underneath.
  */
 import type { ActorLogic, Snapshot } from 'xstate'
-import type { Message, ParsingMessage, Received, Reply } from '../../../protocol/message.ts'
+import type { Message, ParsingMessage, Received, Reply } from '../../../protocol/schemas/message.ts'
 import type { Behaviour, ChildSpec, Context, RequestContext } from './context.ts'
 import { CALL, DOWN, type Envelope, EXIT, isEnvelope, STOPPING } from './envelope.ts'
 import type { DownNotice, ExitNotice, ExitReason } from './exit.ts'

@@ -4,7 +4,7 @@
  */
 
 import type { ActorLogic } from 'xstate'
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import type { Pid } from '../pid.ts'
 import type { Delivery, Host, LogLevel, Ports, Random, TimerOptions } from '../ports.ts'
 import type { AskError, Outcome } from './envelope.ts'

@@ -3,7 +3,7 @@
  * carries out after the turn. If the turn throws, the effects are dropped. A call from outside a turn, as
  * from the handler of an HTTP server, gives the actor an empty turn.
  */
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import type { NodeParts } from '../parts.ts'
 import { describeInvalidId, exactPid, isToken, nameOf, type Pid, parsePid } from '../pid.ts'
 import type { Delivery, Host, LogLevel, Ports, Random, TimerOptions } from '../ports.ts'

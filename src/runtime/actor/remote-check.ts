@@ -3,7 +3,7 @@
  * an element becomes `null` (copy.ts), so a declaration that allows `undefined` must allow those too.
  */
 import type { TSchema } from 'typebox'
-import { compile, type Predicate } from '../../../protocol/compile.ts'
+import { compile, type Predicate } from '../../../protocol/schemas/compile.ts'
 
 const checks = new WeakMap<TSchema, Predicate>()
 

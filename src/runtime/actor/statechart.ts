@@ -1,6 +1,6 @@
 /** Actors that are XState machines. Guide: docs/develop/statecharts.md. */
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
-import type { Message } from '../../../protocol/message.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import { admissionOf } from './accepted.ts'
 import {
   behaviourOf,

@@ -8,7 +8,7 @@
  * requests neither leave it dead nor end its node.
  */
 import Type from 'typebox'
-import { message } from '../../../protocol/message.ts'
+import { message } from '../../../protocol/schemas/message.ts'
 import { parsePid } from '../pid.ts'
 import { adviceOnLimit, isPausing, nextWaitMs } from './backoff.ts'
 import { table } from './behaviour.ts'

@@ -5,8 +5,8 @@
  * the group's subject, and monitor each other. There is no coordinator, so each side of a partition has its own list.
  */
 import Type, { type Static } from 'typebox'
-import { decode, encode } from '../../../protocol/codec.ts'
-import { checker, type Message, message } from '../../../protocol/message.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
+import { checker, type Message, message } from '../../../protocol/schemas/message.ts'
 import { groupSubject } from '../../../protocol/subjects.ts'
 import { table } from '../actor/behaviour.ts'
 import type { Context } from '../actor/context.ts'

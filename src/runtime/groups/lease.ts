@@ -2,14 +2,14 @@
  * The right to run a singleton, as a variable of its service's state. The holder writes it every second. Another
  * node takes it once it has stayed the same for longer than the holder may act.
  */
-import { CLOCK_DRIFT } from '../../../protocol/log.ts'
+import { CLOCK_DRIFT } from '../../../protocol/log/index.ts'
 import {
   ExpungeVariable,
   FetchVariable,
   LEASE_PREFIX,
   LocateState,
   StoreVariable,
-} from '../../../protocol/state.ts'
+} from '../../../protocol/state/index.ts'
 import type { Context } from '../actor/context.ts'
 import { type Pid, pid } from '../pid.ts'
 

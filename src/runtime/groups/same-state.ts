@@ -2,7 +2,7 @@
  * Keeps the nodes of a singleton on one state. On a node with a state of its own, the actor would find other variables
  * after a move: a counter would start again, and no version would protect it.
  */
-import { LocateState } from '../../../protocol/state.ts'
+import { LocateState } from '../../../protocol/state/index.ts'
 import type { Context } from '../actor/context.ts'
 import { pid } from '../pid.ts'
 

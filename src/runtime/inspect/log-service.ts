@@ -2,10 +2,10 @@
  * Gives operators access to a node's own log: its last lines, new ones as they are written, and the
  * level of future ones.
  */
-import { decode, encode, type Format } from '../../../protocol/codec.ts'
+import { decode, encode, type Format } from '../../../protocol/encoding/codec.ts'
 import { errorReply, failure } from '../../../protocol/errors.ts'
-import type { Payload, Reply } from '../../../protocol/message.ts'
 import { ReadLog } from '../../../protocol/node.ts'
+import type { Payload, Reply } from '../../../protocol/schemas/message.ts'
 import type { Owner } from '../actor/cell.ts'
 import type { Log, Subscription, TimerHandle } from '../ports.ts'
 import type { Journal, JournaledLog, LogLine } from './log-journal.ts'

@@ -4,7 +4,7 @@
  * actors on its endpoint. It reads cells outside of their turns, which is safe because it changes
  * nothing.
  */
-import { decode, encode } from '../../../protocol/codec.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import {
   type ActorInfo,
   type ActorsQuery,

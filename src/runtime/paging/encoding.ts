@@ -2,9 +2,9 @@
  * Encodes answers with long lists. Each entry is encoded only once, while determining how many fit.
  */
 
-import { encode, encodeText, type Format } from '../../../protocol/codec.ts'
-import { isObject } from '../../../protocol/is-object.ts'
-import { field, joinFields, joinItems } from '../../../protocol/splice.ts'
+import { encode, encodeText, type Format } from '../../../protocol/encoding/codec.ts'
+import { field, joinFields, joinItems } from '../../../protocol/encoding/splice.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
 
 /** One value: in MessagePack, or as JSON text. */
 export type Piece = Uint8Array | string

@@ -1,5 +1,5 @@
 /**
- * Answers to operator calls that list: whole, or in pages (protocol/paging.ts). The entries of a
+ * Answers to operator calls that list: whole, or in pages (protocol/schemas/paging.ts). The entries of a
  * list are collected for its first page and kept until its last. Their documents are created page
  * by page, so that a list of a hundred thousand entries occupies its actor for only a few
  * milliseconds at a time. The documents of a whole answer are created in slices.
@@ -9,7 +9,7 @@
  * PAGE_EXPIRED, and the client may start again.
  */
 
-import type { Format } from '../../../protocol/codec.ts'
+import type { Format } from '../../../protocol/encoding/codec.ts'
 import { errorReply, type Failure, fail, failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { abridged } from '../../../protocol/sizes.ts'

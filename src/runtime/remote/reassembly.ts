@@ -3,7 +3,7 @@
  * mix. Their total size is bounded. A frame that does not fit is refused, and its sender learns
  * that the connection between the nodes is broken.
  */
-import { concat } from '../../../protocol/splice.ts'
+import { concat } from '../../../protocol/encoding/splice.ts'
 import { decodeArray, FRAME_BYTES_MAX, type Piece } from './wire.ts'
 
 /** Maximum size of all unfinished frames together, bytes. */

@@ -3,7 +3,7 @@
  * is silent, because nobody can tell a dead host from a frozen or cut-off one. If the predecessor
  * returns, it must leave: other nodes already ignore its frames.
  */
-import { decode, encode } from '../../../protocol/codec.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import type { NodeInfo } from '../../../protocol/node.ts'
 import type { Owner } from '../actor/cell.ts'
 import type { Subscription, TimerHandle } from '../ports.ts'

@@ -3,7 +3,7 @@
  * anybody, so depths and lengths are checked before they are used.
  */
 
-import { recentText } from '../../../protocol/recent-texts.ts'
+import { recentText } from '../../../protocol/encoding/recent-texts.ts'
 import { DEPTH_MAX, setField } from '../actor/copy.ts'
 import { FRAME_VALUES_MAX } from './value-writer.ts'
 

@@ -7,10 +7,10 @@
  * have about the same rights, within their roles (teams.ts). A member without a team has none.
  */
 
+import { type TaskPrincipal, taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
+import { loginTags, type Team } from '../../../protocol/access/teams.ts'
+import { taskUser } from '../../../protocol/agent/task-user.ts'
 import { type Failure, failure, MesetaError } from '../../../protocol/errors.ts'
-import { type TaskPrincipal, taskOfPrincipal } from '../../../protocol/task-logins.ts'
-import { taskUser } from '../../../protocol/task-user.ts'
-import { loginTags, type Team } from '../../../protocol/teams.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import type { Context, Disk } from '../../runtime/index.ts'
 import { readJsonSetting } from '../../settings/json-setting.ts'

@@ -2,7 +2,7 @@
  * A classification mirrors a type, and says for each of its fields what a team needs for it. Only a
  * single value can be free, so a new field does not compile until somebody has decided on it. Pure.
  */
-import type { Team } from '../../../protocol/teams.ts'
+import type { Team } from '../../../protocol/access/teams.ts'
 
 /**
  * An option of `meseta team set`, or an action of the ACLs. With `offer`, a team has what the masters

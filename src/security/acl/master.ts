@@ -3,11 +3,12 @@
  * of services and gateways. While no master answers, the last known ones apply. Before the first
  * answer there are none to apply, and logins are refused.
  */
+
+import type { Policy } from '../../../protocol/access/teams.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'
-import type { Reply } from '../../../protocol/message.ts'
 import type { GetAcls } from '../../../protocol/operator/index.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
-import type { Policy } from '../../../protocol/teams.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 import { type AclDocument, aclsOfPolicy } from './policy.ts'
 import type { Acls } from './rules.ts'
 

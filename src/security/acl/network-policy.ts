@@ -1,5 +1,5 @@
 /** Whether a host can tell the team of a task, by its address or its user. Pure. */
-import { taskUser } from '../../../protocol/task-user.ts'
+import { taskUser } from '../../../protocol/agent/task-user.ts'
 import type { Acls } from './rules.ts'
 import { teamOfRole } from './teams.ts'
 

@@ -2,8 +2,9 @@
  * Whose share of a limit something counts against (src/base/fair.ts). An owner is a team with all its
  * roles and logins. Everything outside the teams has one owner, the empty name.
  */
+
+import { taskOfPrincipal } from '../../../protocol/access/task-logins.ts'
 import { type Failure, failure } from '../../../protocol/errors.ts'
-import { taskOfPrincipal } from '../../../protocol/task-logins.ts'
 import type { FrameworkInfo } from '../../../protocol/v1/index.ts'
 import type { Share } from '../../base/fair.ts'
 import type { Acls } from './rules.ts'

@@ -1,7 +1,7 @@
 /** Turns the policy of a cluster, and a node's own `--acls`, into the rules that the node applies. */
 import { createHash } from 'node:crypto'
+import type { Policy } from '../../../protocol/access/teams.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
-import type { Policy } from '../../../protocol/teams.ts'
 import { actions } from './actions.ts'
 import { type Acls, parseAcls } from './rules.ts'
 

@@ -5,9 +5,9 @@
  * and does not restrict others. A rule with NONE matches everybody and denies access.
  */
 
-import { isObject } from '../../../protocol/is-object.ts'
+import type { Team } from '../../../protocol/access/teams.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { Team } from '../../../protocol/teams.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
 import { type Action, actions, type ObjectField } from './actions.ts'
 import { parseTeams, type Teams } from './teams.ts'
 

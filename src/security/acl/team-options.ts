@@ -3,7 +3,7 @@
  * which a task could do the same. The scheduler asks when a document is applied, and the agent for each
  * container. Pure.
  */
-import type { Team } from '../../../protocol/teams.ts'
+import type { Team } from '../../../protocol/access/teams.ts'
 import type { LinuxInfo } from '../../../protocol/v1/container.ts'
 import { hasAllCapabilities } from '../../containers/images/index.ts'
 import { namespaceOfSysctl, tmpfsSize } from '../../containers/linux-options.ts'

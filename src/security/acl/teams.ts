@@ -3,8 +3,9 @@
  * as in `"teams": { "shop": ["ann", "bob"] }`. No rule lets such a login reach beyond its roles and
  * those below them.
  */
+
+import type { Team } from '../../../protocol/access/teams.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import type { Team } from '../../../protocol/teams.ts'
 import { type FrameworkInfo, LinuxCapability, type Resource } from '../../../protocol/v1/index.ts'
 import { isInSubtree, roleNameError } from '../../resources/index.ts'
 

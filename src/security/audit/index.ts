@@ -2,8 +2,8 @@
  * The one way to record who did what: a line in the node's log, and a record for the masters
  * (actors/audit). A record never has the value of a secret, a token or a variable.
  */
-import { type AuditRecord, ReportAudit } from '../../../protocol/audit.ts'
-import { decode, encode } from '../../../protocol/codec.ts'
+import { type AuditRecord, ReportAudit } from '../../../protocol/access/audit.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import type { ErrorReply } from '../../../protocol/errors.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import type { Context } from '../../runtime/index.ts'

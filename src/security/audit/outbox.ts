@@ -1,5 +1,5 @@
 /** Records on their way to a master or a disk. They are sent again until they are taken. */
-import type { AuditRecord } from '../../../protocol/audit.ts'
+import type { AuditRecord } from '../../../protocol/access/audit.ts'
 import type { Context } from '../../runtime/index.ts'
 import { fitting, shareOf } from './records.ts'
 

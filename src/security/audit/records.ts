@@ -1,5 +1,5 @@
 /** The bounds of audit records, their order, and whose share each of them uses. */
-import type { AuditRecord } from '../../../protocol/audit.ts'
+import type { AuditRecord } from '../../../protocol/access/audit.ts'
 import type { CommandInfo } from '../../../protocol/v1/command.ts'
 import type { ContainerInfo } from '../../../protocol/v1/container.ts'
 import { withoutUrlLogin } from '../../base/input/looks-secret.ts'

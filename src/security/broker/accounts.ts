@@ -1,6 +1,7 @@
 /** The keys of a cluster, and the accounts and users that they sign. */
-import { keyEnd } from '../../../protocol/servers.ts'
-import type { TaskLogin } from '../../../protocol/task-logins.ts'
+
+import type { TaskLogin } from '../../../protocol/access/task-logins.ts'
+import { keyEnd } from '../../../protocol/hosts/servers.ts'
 import { privateInboxTag } from '../../adapters/nats/user-token.ts'
 import type { Tokens } from './brokers.ts'
 import type { NatsKeys } from './keys.ts'

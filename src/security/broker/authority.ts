@@ -11,7 +11,7 @@
  * | `credentials/NAME.toml` | configuration of the command for this user |
  */
 import { join } from 'node:path'
-import { loginTags } from '../../../protocol/teams.ts'
+import { loginTags } from '../../../protocol/access/teams.ts'
 import { defined } from '../../base/defined.ts'
 import { hostPortText } from '../../base/input/address.ts'
 import {

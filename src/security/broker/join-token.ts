@@ -3,8 +3,8 @@
  * as the credentials in it.
  */
 import Type, { type Static } from 'typebox'
-import { checker } from '../../../protocol/message.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
+import { checker } from '../../../protocol/schemas/message.ts'
 
 const JoinToken = Type.Object({
   /** Name in the credentials, and of the node that uses them. */

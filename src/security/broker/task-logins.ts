@@ -1,11 +1,11 @@
 /**
- * The accounts and credentials of tasks (protocol/task-logins.ts). The account is what confines a task:
+ * The accounts and credentials of tasks (protocol/access/task-logins.ts). The account is what confines a task:
  * the actors of a role share one, and any other login has its own. It imports only the subjects of its
  * frameworks and jobs, so nothing else of the cluster exists there.
  */
 import { createHash } from 'node:crypto'
+import { principalOfTask, type TaskLogin } from '../../../protocol/access/task-logins.ts'
 import { subjects } from '../../../protocol/subjects.ts'
-import { principalOfTask, type TaskLogin } from '../../../protocol/task-logins.ts'
 import type { Random } from '../../runtime/ports.ts'
 import { keyOf, publicKeyFrom, seedFrom } from './keys.ts'
 import { sharedSubjects } from './roles.ts'

@@ -6,8 +6,8 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
 import Type, { type Static } from 'typebox'
 import { Value } from 'typebox/value'
+import { loginTags } from '../../../protocol/access/teams.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
-import { loginTags } from '../../../protocol/teams.ts'
 
 const Credential = Type.Object(
   {

@@ -1,8 +1,8 @@
 /** The files of a server's broker. Each server makes its own from the shared authority. */
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { brokerName } from '../../../protocol/broker-names.ts'
-import type { TaskLogin } from '../../../protocol/task-logins.ts'
+import type { TaskLogin } from '../../../protocol/access/task-logins.ts'
+import { brokerName } from '../../../protocol/hosts/broker-names.ts'
 import { hostPortText } from '../../base/input/address.ts'
 import type { Keys } from '../broker/accounts.ts'
 import { accountsConf } from '../broker/brokers.ts'

@@ -8,7 +8,7 @@ import {
   type Notice,
   noticesMax,
   type Revision,
-} from '../../../protocol/servers.ts'
+} from '../../../protocol/hosts/servers.ts'
 import type { KeyPorts } from '../broker/ports.ts'
 import { systemKeyPorts } from '../broker/ports.ts'
 import { type Address, placesOf } from './server.ts'

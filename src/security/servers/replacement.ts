@@ -3,7 +3,11 @@
  * takes only the generation and the servers from it. docs/internals/servers.md has the steps.
  */
 import { MesetaError } from '../../../protocol/errors.ts'
-import { hostAddressPattern, hostNamePattern, serverPortMax } from '../../../protocol/servers.ts'
+import {
+  hostAddressPattern,
+  hostNamePattern,
+  serverPortMax,
+} from '../../../protocol/hosts/servers.ts'
 import type { KeyPorts } from '../broker/ports.ts'
 import { systemKeyPorts } from '../broker/ports.ts'
 import { nameProblem } from '../broker/roles.ts'

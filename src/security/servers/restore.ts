@@ -1,5 +1,5 @@
 /** The shared authority after a restore, whose logins and HTTP tokens wait to be confirmed. */
-import type { Generation } from '../../../protocol/servers.ts'
+import type { Generation } from '../../../protocol/hosts/servers.ts'
 import type { Authority } from '../broker/authority.ts'
 import type { KeyPorts } from '../broker/ports.ts'
 import { systemKeyPorts } from '../broker/ports.ts'

@@ -5,8 +5,8 @@
  */
 import { dirname, join } from 'node:path'
 import { MesetaError } from '../../../protocol/errors.ts'
-import type { Moves } from '../../../protocol/hosts.ts'
-import type { Notice, Revision, ServerList } from '../../../protocol/servers.ts'
+import type { Moves } from '../../../protocol/hosts/index.ts'
+import type { Notice, Revision, ServerList } from '../../../protocol/hosts/servers.ts'
 import type { SyncFiles } from '../../adapters/storage/sync-files.ts'
 import { systemFiles } from '../../adapters/storage/sync-files.ts'
 import { version } from '../../version.ts'

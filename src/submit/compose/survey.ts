@@ -1,6 +1,6 @@
+import type { Team } from '../../../protocol/access/teams.ts'
 import { GetTeams } from '../../../protocol/operator/index.ts'
 import { err, ok } from '../../../protocol/result.ts'
-import type { Team } from '../../../protocol/teams.ts'
 import { GetServices } from '../../../protocol/work/index.ts'
 import {
   type Namespaces,

@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
-import { encode, unpack } from '../../../protocol/codec.ts'
+import { encode, unpack } from '../../../protocol/encoding/codec.ts'
 import { advice } from '../../../protocol/errors.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
 import type { JobInput } from '../../workloads/job-input.ts'

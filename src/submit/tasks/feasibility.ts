@@ -3,7 +3,7 @@
  * waiting `run`. The amounts come from the listings, the other reasons from the allocator.
  */
 
-import type { OfferReason } from '../../../protocol/offer-reasons.ts'
+import type { OfferReason } from '../../../protocol/allocator/offer-reasons.ts'
 import { ExplainOffers, GetQuota, type OfferExplanation } from '../../../protocol/operator/index.ts'
 import type { QuotaState } from '../../../protocol/v1/quota.ts'
 import type { AgentState } from '../../../protocol/v1/state.ts'

@@ -1,5 +1,5 @@
 /** The history of an entity, newest first. The statechart shows the states of the chosen entry. */
-import type { ShownEntry } from '../../../protocol/entity-pages.ts'
+import type { ShownEntry } from '../../../protocol/entities/pages.ts'
 import { count, momentTime, plural } from '../format.ts'
 import { now } from '../live.ts'
 import type { EntityView } from '../view-models/index.ts'

@@ -1,5 +1,5 @@
 /** What an entity waits for besides its timers: its promises and jobs, and the messages that it has sent. */
-import type { EntityAddress } from '../../../protocol/entities.ts'
+import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import { parseRunId } from '../../../protocol/work/run-ids.ts'
 import { count, plural } from '../format.ts'
 import { href } from '../location.ts'

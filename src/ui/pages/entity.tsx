@@ -1,5 +1,5 @@
 import { useState } from 'hono/jsx/dom'
-import type { ShownEntry } from '../../../protocol/entity-pages.ts'
+import type { ShownEntry } from '../../../protocol/entities/pages.ts'
 import { Facts, InTerminal, PageHeader } from '../components.tsx'
 import { href } from '../location.ts'
 import { Statechart } from '../statechart/statechart.tsx'

@@ -1,4 +1,4 @@
-import type { Stuck } from '../../../protocol/entities.ts'
+import type { Stuck } from '../../../protocol/entities/index.ts'
 import { count } from '../format.ts'
 import { href } from '../location.ts'
 import { State } from '../marks.tsx'

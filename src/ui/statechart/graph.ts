@@ -1,6 +1,6 @@
 /** Decides what a statechart shows as boxes, arrows and lines of text, and how much room each needs. */
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js'
-import type { Chart } from '../../../protocol/entity-pages.ts'
+import type { Chart } from '../../../protocol/entities/pages.ts'
 
 export type Direction = 'RIGHT' | 'DOWN'
 /** The width of a text in pixels. */

@@ -1,6 +1,6 @@
 /** Places a statechart with ELK. That library is large and slow, so it is a worker that the first chart loads. */
 import Elk, { type ELK } from 'elkjs/lib/elk-api.js'
-import type { Chart } from '../../../protocol/entity-pages.ts'
+import type { Chart } from '../../../protocol/entities/pages.ts'
 import { visible } from '../visible-text.ts'
 import { type Box, type Direction, graphOf, type Measure } from './graph.ts'
 

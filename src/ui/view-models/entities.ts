@@ -1,8 +1,9 @@
 /** The pages of a service's entities. */
-import type { Stuck } from '../../../protocol/entities.ts'
-import type { FindSent } from '../../../protocol/entity-history.ts'
-import type { ShowEntity, ShowType } from '../../../protocol/entity-pages.ts'
-import type { Reply } from '../../../protocol/message.ts'
+
+import type { FindSent } from '../../../protocol/entities/history.ts'
+import type { Stuck } from '../../../protocol/entities/index.ts'
+import type { ShowEntity, ShowType } from '../../../protocol/entities/pages.ts'
+import type { Reply } from '../../../protocol/schemas/message.ts'
 
 export interface StuckList {
   /** The first ones. */

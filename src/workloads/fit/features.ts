@@ -2,7 +2,7 @@
  * The optional features that a task needs from its agent. A feature is listed only if an agent
  * without it refuses the task (actors/containers/isolators/), or would ignore one of its fields.
  */
-import { taskUser } from '../../../protocol/task-user.ts'
+import { taskUser } from '../../../protocol/agent/task-user.ts'
 import type { AgentInfo, agentFeatures } from '../../../protocol/v1/agent.ts'
 import { imageSource } from '../../containers/images/index.ts'
 import { imageOptionIn } from '../../containers/linux-options.ts'

@@ -4,7 +4,7 @@
  * always accepted.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { isObject } from '../../../protocol/is-object.ts'
+import { isObject } from '../../../protocol/schemas/is-object.ts'
 
 export interface Problem {
   /** As in Marathon: `/healthChecks(0)/protocol`. */

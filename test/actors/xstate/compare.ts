@@ -2,7 +2,7 @@
 import { inspect, isDeepStrictEqual } from 'node:util'
 import Type from 'typebox'
 import { entity } from '../../../actors/entities/index.ts'
-import { message } from '../../../protocol/message.ts'
+import { message } from '../../../protocol/schemas/message.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { entityWorld } from '../../support/entity-world.ts'
 import { generateMachine, MESSAGES, STEP_MS, withoutIds } from './machines.ts'

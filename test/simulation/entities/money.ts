@@ -5,7 +5,7 @@
 import Type from 'typebox'
 import { setup } from 'xstate'
 import { type EntityContext, type EntityInput, entity } from '../../../actors/entities/index.ts'
-import { message } from '../../../protocol/message.ts'
+import { message } from '../../../protocol/schemas/message.ts'
 import type { Finding } from './findings.ts'
 
 export const PURSES = ['p0', 'p1', 'p2']

@@ -4,7 +4,7 @@
  */
 import Type from 'typebox'
 import { entity } from '../../../actors/entities/index.ts'
-import { type Message, message } from '../../../protocol/message.ts'
+import { type Message, message } from '../../../protocol/schemas/message.ts'
 import type { CallError } from '../../../src/runtime/index.ts'
 import type { Finding } from './findings.ts'
 

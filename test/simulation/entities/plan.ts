@@ -1,5 +1,5 @@
 /** What a seed decides about a world of entities: its nodes, its settings and its faults. */
-import { CLOCK_DRIFT } from '../../../protocol/log.ts'
+import { CLOCK_DRIFT } from '../../../protocol/log/index.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { pick, spread } from '../chance.ts'
 import { drawIoMs } from '../io-time.ts'

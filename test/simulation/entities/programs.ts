@@ -7,7 +7,7 @@ import {
   entity,
   type InvokeLimits,
 } from '../../../actors/entities/index.ts'
-import { message } from '../../../protocol/message.ts'
+import { message } from '../../../protocol/schemas/message.ts'
 import { type Context, child, pid, table } from '../../../src/runtime/index.ts'
 import type { Clock } from '../../../src/runtime/ports.ts'
 import { moneyTypes } from './money.ts'

@@ -1,5 +1,5 @@
 /** The users of a world of entities: they draw requests, send them again with keys, and record what they see. */
-import type { Message } from '../../../protocol/message.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { CallError } from '../../../src/runtime/index.ts'
 import { pick } from '../chance.ts'

@@ -7,7 +7,7 @@ import {
   type WithHistory,
 } from '../../../actors/entities/index.ts'
 import { SERVER_ID } from '../../../actors/state/replicated/forwarding.ts'
-import { STATE_NODES } from '../../../protocol/state.ts'
+import { STATE_NODES } from '../../../protocol/state/index.ts'
 import { HEALTHY_MARK, ON_TRIAL } from '../../../protocol/work/entity-versions.ts'
 import { stream, virtualClock } from '../../../src/adapters/index.ts'
 import type { Passing } from '../../../src/adapters/memory/faults.ts'

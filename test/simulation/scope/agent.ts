@@ -6,8 +6,8 @@ import {
   ApplyOperation,
   type OperationUpdate,
   type ReregisterAgent,
-} from '../../../protocol/agent.ts'
-import type { Payload } from '../../../protocol/message.ts'
+} from '../../../protocol/agent/index.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import { isTerminal } from '../../../protocol/v1/status.ts'
 import { formatResources, resources } from '../../../src/resources/index.ts'
 import type { Node } from '../../../src/runtime/index.ts'

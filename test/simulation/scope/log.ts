@@ -11,8 +11,8 @@ import {
   Read,
   Truncate,
   WriteRequest,
-} from '../../../protocol/log.ts'
-import type { Message, Payload, Reply } from '../../../protocol/message.ts'
+} from '../../../protocol/log/index.ts'
+import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { type Outcome, pid } from '../../../src/runtime/index.ts'
 import { bytes, text } from '../../support/log-cluster.ts'
 import { type Probe, type World, world } from '../../support/nodes.ts'

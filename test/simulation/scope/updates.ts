@@ -1,6 +1,5 @@
 /** The update journal: two statuses of a task are stored, forwarded and acknowledged. */
 import { updates } from '../../../actors/updates/index.ts'
-import type { Payload } from '../../../protocol/message.ts'
 import {
   AcknowledgeStream,
   type ForwardUpdate,
@@ -9,7 +8,8 @@ import {
   type StreamAcknowledged,
   type StreamsRecovered,
   type UpdateStored,
-} from '../../../protocol/updates.ts'
+} from '../../../protocol/agent/updates.ts'
+import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import { child, pid } from '../../../src/runtime/index.ts'
 import { type Probe, world } from '../../support/nodes.ts'

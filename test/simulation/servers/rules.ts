@@ -1,5 +1,5 @@
 /** The rules of this world. docs/internals/simulation.md lists them. */
-import type { ServerList } from '../../../protocol/servers.ts'
+import type { ServerList } from '../../../protocol/hosts/servers.ts'
 import { keysOf } from '../../../src/security/servers/broker-files.ts'
 import { parseShared } from '../../../src/security/servers/shared-authority.ts'
 import type { Computer } from './computer.ts'

@@ -1,5 +1,5 @@
 /** The user of a simulated scheduler: applies documents, submits runs, and looks at the results. */
-import { decode, encode } from '../../../protocol/codec.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import { defaultCluster, subjects } from '../../../protocol/subjects.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import type { Clock, Connection } from '../../../src/runtime/ports.ts'

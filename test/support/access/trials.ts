@@ -1,6 +1,6 @@
 /** Tries each row of the access table with each login of a cluster. */
 import { toUuid } from '../../../actors/gateway/v1/stream-id.ts'
-import { sessionCalls } from '../../../protocol/sessions.ts'
+import { sessionCalls } from '../../../protocol/agent/sessions.ts'
 import { inRole } from '../../../protocol/work/names.ts'
 import { actions } from '../../../src/security/acl/index.ts'
 import { type Role, roles } from '../../../src/security/broker/roles.ts'

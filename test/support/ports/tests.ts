@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { text } from 'node:stream/consumers'
 import { publicPaths } from '../../../actors/gateway/access/index.ts'
-import { serverPaths } from '../../../protocol/servers.ts'
+import { serverPaths } from '../../../protocol/hosts/servers.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { readCertificate } from '../../../src/proxy/certificate.ts'
 import { Recipient } from '../../../src/security/secrets/envelope.ts'

@@ -11,7 +11,7 @@ import {
   updateFramework,
 } from '../../../actors/allocator/ledger/frameworks.ts'
 import { availableOf } from '../../../actors/allocator/ledger/ledger.ts'
-import type { Share } from '../../../protocol/allocator.ts'
+import type { Share } from '../../../protocol/allocator/index.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { contains, equals, resources, subtract, sum } from '../../../src/resources/index.ts'
 import { books, documents, told } from '../../support/allocation.ts'

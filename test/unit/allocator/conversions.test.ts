@@ -2,7 +2,7 @@
 
 import { convertAvailable, convertHolding } from '../../../actors/allocator/ledger/conversions.ts'
 import { availableOf } from '../../../actors/allocator/ledger/ledger.ts'
-import type { Conversion, Share } from '../../../protocol/allocator.ts'
+import type { Conversion, Share } from '../../../protocol/allocator/index.ts'
 import type { OfferOperation } from '../../../protocol/v1/offer.ts'
 import {
   conversionsOf,

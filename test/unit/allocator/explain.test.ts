@@ -10,7 +10,7 @@ import {
 } from '../../../actors/allocator/ledger/frameworks.ts'
 import { explain } from '../../../actors/allocator/reports/explain.ts'
 import { random } from '../../../actors/allocator/shares/policies.ts'
-import { EXPLANATIONS_MAX, type Explanation } from '../../../protocol/offer-reasons.ts'
+import { EXPLANATIONS_MAX, type Explanation } from '../../../protocol/allocator/offer-reasons.ts'
 import { type Books, books, documents } from '../../support/allocation.ts'
 import { assert, suite } from '../../support/suite.ts'
 

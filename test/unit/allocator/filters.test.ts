@@ -11,7 +11,7 @@ import {
   suppressOffers,
   updateFramework,
 } from '../../../actors/allocator/ledger/frameworks.ts'
-import type { FrameworkOptions } from '../../../protocol/allocator.ts'
+import type { FrameworkOptions } from '../../../protocol/allocator/index.ts'
 import { books, documents, told } from '../../support/allocation.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -4,7 +4,7 @@ import { setAgentActive, setWhitelist } from '../../../actors/allocator/ledger/a
 import { convertAvailable, convertHolding } from '../../../actors/allocator/ledger/conversions.ts'
 import { reviveOffers } from '../../../actors/allocator/ledger/frameworks.ts'
 import { drf, random } from '../../../actors/allocator/shares/policies.ts'
-import type { Conversion, Share } from '../../../protocol/allocator.ts'
+import type { Conversion, Share } from '../../../protocol/allocator/index.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { quantitiesOf, resources } from '../../../src/resources/index.ts'
 import { type Books, books, documents, told } from '../../support/allocation.ts'

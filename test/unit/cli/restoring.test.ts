@@ -1,4 +1,4 @@
-import { teamUids } from '../../../protocol/teams.ts'
+import { teamUids } from '../../../protocol/access/teams.ts'
 import { CommandError } from '../../../src/base/command-error.ts'
 import { ownerWarning, restoreParts } from '../../../src/cli/transfers/restoring.ts'
 import { assert, suite } from '../../support/suite.ts'

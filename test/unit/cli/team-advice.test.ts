@@ -1,7 +1,7 @@
 /** What the command tells the members and the administrators of teams. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { loginTags } from '../../../protocol/teams.ts'
+import { loginTags } from '../../../protocol/access/teams.ts'
 import { explainRefusal, explainToMember } from '../../../src/cluster/refused-login.ts'
 import { assert, suite } from '../../support/suite.ts'
 import { temporaryDirectory } from '../../support/temp.ts'

@@ -1,8 +1,8 @@
 /** The executor of the SDK, without processes. test/sdk/scenarios/executors.ts has the rest. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { unpack } from '../../../protocol/codec.ts'
-import { type CallOf, validateCall } from '../../../protocol/executor.ts'
+import { type CallOf, validateCall } from '../../../protocol/agent/executor.ts'
+import { unpack } from '../../../protocol/encoding/codec.ts'
 import type { Offer } from '../../../protocol/v1/offer.ts'
 import { AgentLink } from '../../../src/framework/executor/agent-link.ts'
 import { Executor, Room, TaskRun } from '../../../src/framework/index.ts'

@@ -1,4 +1,4 @@
-import { encode } from '../../../protocol/codec.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import { askOnce, type Carrier } from '../../../src/framework/operator-calls.ts'
 import { assert, suite } from '../../support/suite.ts'
 

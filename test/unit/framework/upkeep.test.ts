@@ -1,4 +1,4 @@
-import { decode } from '../../../protocol/codec.ts'
+import { decode } from '../../../protocol/encoding/codec.ts'
 import { Driver } from '../../../src/framework/driver.ts'
 import { KnownOperations } from '../../../src/framework/known-operations.ts'
 import { KnownTasks } from '../../../src/framework/known-tasks.ts'

@@ -2,7 +2,7 @@
 import { Contents } from '../../../actors/gateway/mirror/contents.ts'
 import { FilteredMirror } from '../../../actors/gateway/mirror/filtered.ts'
 import { Mirror } from '../../../actors/gateway/mirror/index.ts'
-import type { ClusterEvent } from '../../../protocol/events.ts'
+import type { ClusterEvent } from '../../../protocol/master/events.ts'
 import type { FrameworkState, Task } from '../../../protocol/v1/index.ts'
 import { mayOf, parseAcls } from '../../../src/security/acl/index.ts'
 import { assert, suite } from '../../support/suite.ts'

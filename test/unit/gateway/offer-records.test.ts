@@ -4,7 +4,7 @@ import { encodeRecord } from '../../../actors/gateway/http/recordio.ts'
 import { OfferRecords } from '../../../actors/gateway/v1/offer-records.ts'
 import { fromProtobuf, wires } from '../../../actors/gateway/v1/protobuf/index.ts'
 import { schedulerEvent } from '../../../actors/gateway/v1/scheduler-events.ts'
-import { encode } from '../../../protocol/codec.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('records of offers')

@@ -15,7 +15,13 @@ import {
 import { decide } from '../../../actors/log/replica/recovery.ts'
 import * as replicas from '../../../actors/log/replica/replica.ts'
 import * as coordinators from '../../../actors/log/writer/coordinator.ts'
-import type { Body, Entry, PromiseReply, RecoverReply, WriteReply } from '../../../protocol/log.ts'
+import type {
+  Body,
+  Entry,
+  PromiseReply,
+  RecoverReply,
+  WriteReply,
+} from '../../../protocol/log/index.ts'
 import { stream } from '../../../src/adapters/index.ts'
 import { assert } from '../../support/suite.ts'
 import { Disk } from './disk.ts'

@@ -9,7 +9,7 @@ import { decide, type Survey } from '../../../actors/log/replica/recovery.ts'
 import * as replicas from '../../../actors/log/replica/replica.ts'
 import { hear, heardOf, isBehind } from '../../../actors/log/replica/stale-disk.ts'
 import * as coordinators from '../../../actors/log/writer/coordinator.ts'
-import type { Body, RecoverReply } from '../../../protocol/log.ts'
+import type { Body, RecoverReply } from '../../../protocol/log/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('log: decisions')

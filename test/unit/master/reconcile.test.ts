@@ -1,5 +1,5 @@
 import { reconcile } from '../../../actors/master/tasks/reconcile.ts'
-import { decode } from '../../../protocol/codec.ts'
+import { decode } from '../../../protocol/encoding/codec.ts'
 import { subjects } from '../../../protocol/subjects.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,4 +1,4 @@
-import { decode, encode, type Format } from '../../../protocol/codec.ts'
+import { decode, encode, type Format } from '../../../protocol/encoding/codec.ts'
 import {
   EncodedList,
   encodePiece,

@@ -1,17 +1,17 @@
 /** Validation of calls. */
 
-import { decode, encode } from '../../../protocol/codec.ts'
-import { clusterEvents, validateClusterEvent } from '../../../protocol/events.ts'
-import * as executor from '../../../protocol/executor.ts'
-import { validator } from '../../../protocol/family.ts'
-import type { Message } from '../../../protocol/message.ts'
+import * as executor from '../../../protocol/agent/executor.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
+import { clusterEvents, validateClusterEvent } from '../../../protocol/master/events.ts'
 import {
   agentCalls,
   masterCalls,
   validateAgentCall,
   validateMasterCall,
 } from '../../../protocol/operator/index.ts'
-import * as scheduler from '../../../protocol/scheduler.ts'
+import * as scheduler from '../../../protocol/scheduler/index.ts'
+import { validator } from '../../../protocol/schemas/family.ts'
+import type { Message } from '../../../protocol/schemas/message.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

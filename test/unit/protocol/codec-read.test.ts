@@ -1,5 +1,5 @@
-import { decodeLimits, pack, unpack } from '../../../protocol/codec.ts'
-import { readMessagePack } from '../../../protocol/codec-read.ts'
+import { decodeLimits, pack, unpack } from '../../../protocol/encoding/codec.ts'
+import { readMessagePack } from '../../../protocol/encoding/read.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

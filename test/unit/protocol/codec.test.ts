@@ -9,9 +9,15 @@ import {
   encode,
   pack,
   unpack,
-} from '../../../protocol/codec.ts'
+} from '../../../protocol/encoding/codec.ts'
+import {
+  concat,
+  encodeFields,
+  field,
+  joinFields,
+  joinItems,
+} from '../../../protocol/encoding/splice.ts'
 import type { Result } from '../../../protocol/result.ts'
-import { concat, encodeFields, field, joinFields, joinItems } from '../../../protocol/splice.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,7 +1,7 @@
 import Type from 'typebox'
 import { Check } from 'typebox/value'
-import { compile } from '../../../protocol/compile.ts'
-import { named } from '../../../protocol/schema.ts'
+import { compile } from '../../../protocol/schemas/compile.ts'
+import { named } from '../../../protocol/schemas/schema.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('compiled schemas')

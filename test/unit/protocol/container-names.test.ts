@@ -1,4 +1,8 @@
-import { containerIdOf, containerName, containerPath } from '../../../protocol/container-names.ts'
+import {
+  containerIdOf,
+  containerName,
+  containerPath,
+} from '../../../protocol/agent/container-names.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('names of containers')

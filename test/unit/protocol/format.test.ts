@@ -1,4 +1,4 @@
-import { decode, encode, formatOf } from '../../../protocol/codec.ts'
+import { decode, encode, formatOf } from '../../../protocol/encoding/codec.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('formats of payloads')

@@ -1,7 +1,8 @@
 /** Declared messages, the JSON mapping and the catalogue of errors. */
 
 import Type from 'typebox'
-import { decode, encode } from '../../../protocol/codec.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
+import { fromJson, toJson } from '../../../protocol/encoding/json.ts'
 import {
   advice,
   type ErrorCode,
@@ -10,9 +11,8 @@ import {
   failure,
   MesetaError,
 } from '../../../protocol/errors.ts'
-import { fromJson, toJson } from '../../../protocol/json.ts'
-import { document, message } from '../../../protocol/message.ts'
-import { Bytes, Double, mapOf, Uint32, Uint64 } from '../../../protocol/schema.ts'
+import { document, message } from '../../../protocol/schemas/message.ts'
+import { Bytes, Double, mapOf, Uint32, Uint64 } from '../../../protocol/schemas/schema.ts'
 import { ContainerId, TaskStatus } from '../../../protocol/v1/index.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'

@@ -1,15 +1,15 @@
 import { deepStrictEqual } from 'node:assert'
 import { Packr } from 'msgpackr'
-import { decode, encode } from '../../../protocol/codec.ts'
-import { recentText } from '../../../protocol/recent-texts.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
+import { recentText } from '../../../protocol/encoding/recent-texts.ts'
+import { schemaReader } from '../../../protocol/encoding/schema-reader.ts'
 import {
   callProblem,
   schedulerCalls,
   schedulerEvents,
   validateCall,
   validateEvent,
-} from '../../../protocol/scheduler.ts'
-import { schemaReader } from '../../../protocol/schema-reader.ts'
+} from '../../../protocol/scheduler/index.ts'
 import { anyOfEachType } from '../../support/mesos-api.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'

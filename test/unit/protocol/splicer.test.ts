@@ -1,5 +1,5 @@
-import { encode } from '../../../protocol/codec.ts'
-import { encodeFields, Splicer } from '../../../protocol/splice.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
+import { encodeFields, Splicer } from '../../../protocol/encoding/splice.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('splicer')

@@ -7,7 +7,7 @@ import {
   SnapshotVariables,
   StoreVariable,
   stateMessages,
-} from '../../../protocol/state.ts'
+} from '../../../protocol/state/index.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('protocol: states')

@@ -1,4 +1,4 @@
-import type { Route, RouteTarget } from '../../../protocol/routes.ts'
+import type { Route, RouteTarget } from '../../../protocol/network/routes.ts'
 import { Balancer } from '../../../src/proxy/balancer.ts'
 import { stickyTarget } from '../../../src/proxy/streams.ts'
 import { RouteTable } from '../../../src/proxy/table.ts'

@@ -1,7 +1,7 @@
 /** What operators decide, in the registry. */
 import { settleCapabilities } from '../../../actors/registrar/capabilities.ts'
-import { encode } from '../../../protocol/codec.ts'
-import type { RegistryOperation } from '../../../protocol/registrar.ts'
+import { encode } from '../../../protocol/encoding/codec.ts'
+import type { RegistryOperation } from '../../../protocol/master/registrar.ts'
 import { ok } from '../../../protocol/result.ts'
 import {
   apply,

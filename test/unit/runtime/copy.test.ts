@@ -1,4 +1,4 @@
-import { decode, encode } from '../../../protocol/codec.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import { copy, copyOutcome, sizeOfCopy } from '../../../src/runtime/actor/copy.ts'
 import { frozenCopy } from '../../../src/runtime/index.ts'
 import { fc } from '../../support/property.ts'

@@ -4,7 +4,7 @@ import { Parts, split } from '../../../actors/scheduler/core/store-parts.ts'
 import { changeDocument } from '../../../actors/scheduler/jobs/settings.ts'
 import { tasksOf } from '../../../actors/scheduler/jobs/status.ts'
 import { migrateJob } from '../../../actors/scheduler/migration/records.ts'
-import { pack, unpack } from '../../../protocol/codec.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
 import { JobLab } from '../../support/jobs.ts'
 import { assert, suite } from '../../support/suite.ts'
 

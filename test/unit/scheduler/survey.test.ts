@@ -2,7 +2,7 @@
 import { Books } from '../../../actors/scheduler/core/books.ts'
 import { Surveyor } from '../../../actors/scheduler/core/survey.ts'
 import { survey as surveyAfterRestore } from '../../../actors/scheduler/restore/survey.ts'
-import { decode, encode } from '../../../protocol/codec.ts'
+import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import { err, ok } from '../../../protocol/result.ts'
 import { assert, suite } from '../../support/suite.ts'
 

@@ -1,4 +1,4 @@
-import { pack, unpack } from '../../../protocol/codec.ts'
+import { pack, unpack } from '../../../protocol/encoding/codec.ts'
 import { copy } from '../../../src/runtime/actor/copy.ts'
 import { hasLost, openValue, seal, unseal } from '../../../src/security/secrets/index.ts'
 import { assert, suite } from '../../support/suite.ts'

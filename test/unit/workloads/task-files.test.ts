@@ -1,7 +1,7 @@
 /** The field `files`: its forms, its sources, and the variables in them. */
 import { chmodSync, mkdirSync, symlinkSync, truncateSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pack } from '../../../protocol/codec.ts'
+import { pack } from '../../../protocol/encoding/codec.ts'
 import { unpackEntries } from '../../../protocol/work/task-files.ts'
 import { packFiles } from '../../../src/submit/local-files.ts'
 import { withSourcesFrom } from '../../../src/workloads/sources.ts'

@@ -4,12 +4,12 @@
  * containers beside a task.
  */
 
-import { EndTask } from '../../../../protocol/container.ts'
-import { containerName } from '../../../../protocol/container-names.ts'
+import { EndTask } from '../../../../protocol/agent/container.ts'
+import { containerName } from '../../../../protocol/agent/container-names.ts'
 import { type Failure, fail } from '../../../../protocol/errors.ts'
-import type { AnyOf } from '../../../../protocol/family.ts'
 import type { ContainerEnded, containerCalls } from '../../../../protocol/operator/containers.ts'
 import { ok, type Result } from '../../../../protocol/result.ts'
+import type { AnyOf } from '../../../../protocol/schemas/family.ts'
 import type { ContainerId } from '../../../../protocol/v1/ids.ts'
 import type { Resource } from '../../../../protocol/v1/resources.ts'
 import { isTerminal, type TaskStatus } from '../../../../protocol/v1/status.ts'

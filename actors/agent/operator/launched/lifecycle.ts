@@ -3,9 +3,13 @@
  * is reported only on request. It survives the agent. A nested one ends with its parent container.
  */
 
-import { EndExecutor, type ReportStatus, StatusTaken } from '../../../../protocol/container.ts'
-import { containerName, containerPath } from '../../../../protocol/container-names.ts'
-import type { Payload } from '../../../../protocol/message.ts'
+import {
+  EndExecutor,
+  type ReportStatus,
+  StatusTaken,
+} from '../../../../protocol/agent/container.ts'
+import { containerName, containerPath } from '../../../../protocol/agent/container-names.ts'
+import type { Payload } from '../../../../protocol/schemas/message.ts'
 import type { ContainerId } from '../../../../protocol/v1/ids.ts'
 import { isTerminal, type TaskStatus } from '../../../../protocol/v1/status.ts'
 import { firstOfLargest } from '../../../../src/base/fair.ts'

@@ -7,7 +7,7 @@
 
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
-import { containerName } from '../../../../protocol/container-names.ts'
+import { containerName } from '../../../../protocol/agent/container-names.ts'
 import type { FrameworkInfo } from '../../../../protocol/v1/framework.ts'
 import type { ContainerId } from '../../../../protocol/v1/ids.ts'
 import type { Resource } from '../../../../protocol/v1/resources.ts'

@@ -1,7 +1,7 @@
 /** Mesos' rules for containers without an offer. Pure. */
-import { containerPath } from '../../../../protocol/container-names.ts'
-import type { Payload } from '../../../../protocol/message.ts'
+import { containerPath } from '../../../../protocol/agent/container-names.ts'
 import type { LaunchContainer } from '../../../../protocol/operator/containers.ts'
+import type { Payload } from '../../../../protocol/schemas/message.ts'
 import { type ContainerId, idProblem } from '../../../../protocol/v1/ids.ts'
 import {
   formatFault,

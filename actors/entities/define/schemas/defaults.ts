@@ -7,9 +7,9 @@
  * Only `undefined` gets a default, so `{ count: null }` stays as it is.
  */
 import { Check } from 'typebox/schema'
-import type { Fields } from '../../../../protocol/checkable.ts'
-import { isObject } from '../../../../protocol/is-object.ts'
-import { isStandard, validate } from '../../../../protocol/standard-schema.ts'
+import type { Fields } from '../../../../protocol/schemas/checkable.ts'
+import { isObject } from '../../../../protocol/schemas/is-object.ts'
+import { isStandard, validate } from '../../../../protocol/schemas/standard-schema.ts'
 import { isPlain } from '../../store/data.ts'
 import { splitSchema } from './references.ts'
 

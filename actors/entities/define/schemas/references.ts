@@ -9,8 +9,8 @@
  * `{ items: { $ref: 'part0' } }`, and `part0` is `{ type: 'string' }`.
  */
 import { Pointer } from 'typebox/value'
-import { type Fields, mapSubschemas } from '../../../../protocol/checkable.ts'
-import { isObject } from '../../../../protocol/is-object.ts'
+import { type Fields, mapSubschemas } from '../../../../protocol/schemas/checkable.ts'
+import { isObject } from '../../../../protocol/schemas/is-object.ts'
 
 /**
  * The keywords that name, hold or point to parts, and the draft. Copies lose them, and get a new

@@ -3,7 +3,7 @@
  * gateway's login cannot reach. So it leases a login in the viewer's name, as `meseta entity` does, and the scheduler
  * decides who may look. The credentials never leave the gateway.
  */
-import { HOSTS_GROUP } from '../../../../protocol/entities.ts'
+import { HOSTS_GROUP } from '../../../../protocol/entities/index.ts'
 import { LeaseLogin } from '../../../../protocol/work/logins.ts'
 import { sleep } from '../../../../src/base/time.ts'
 import {

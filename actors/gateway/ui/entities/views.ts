@@ -1,14 +1,15 @@
 /** Reads the pages of entities from the nodes of their service. */
-import { DescribeHost, ListStuck, type Stuck } from '../../../../protocol/entities.ts'
-import { FindSent } from '../../../../protocol/entity-history.ts'
-import { ListGivenUp, ShowEntity, ShowType } from '../../../../protocol/entity-pages.ts'
+
+import { FindSent } from '../../../../protocol/entities/history.ts'
+import { DescribeHost, ListStuck, type Stuck } from '../../../../protocol/entities/index.ts'
+import { ListGivenUp, ShowEntity, ShowType } from '../../../../protocol/entities/pages.ts'
 import {
   type Check,
   checker,
   type Message,
   type Payload,
   type Reply,
-} from '../../../../protocol/message.ts'
+} from '../../../../protocol/schemas/message.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { shellWord } from '../../../../src/base/input/shell.ts'
 import { CallError, type Pid, parsePid } from '../../../../src/runtime/index.ts'

@@ -1,6 +1,6 @@
 /** The list of frameworks, and one framework. */
 
-import { summaryOf } from '../../../../protocol/dropped-calls.ts'
+import { summaryOf } from '../../../../protocol/scheduler/dropped-calls.ts'
 import type { AttributeConstraint } from '../../../../protocol/v1/framework.ts'
 import type { FrameworkState } from '../../../../protocol/v1/state.ts'
 import { defined } from '../../../../src/base/defined.ts'

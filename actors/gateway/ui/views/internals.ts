@@ -1,9 +1,9 @@
 /** The state of the cluster's own parts: log replicas, actors, events, metrics. */
 
-import type { ClusterEvent } from '../../../../protocol/events.ts'
-import type { Message, Reply } from '../../../../protocol/message.ts'
+import type { ClusterEvent } from '../../../../protocol/master/events.ts'
 import type { ActorInfo, NodeInfo, ReadLog } from '../../../../protocol/node.ts'
 import { GetHealthReports, GetMaster, noAnswer } from '../../../../protocol/operator/index.ts'
+import type { Message, Reply } from '../../../../protocol/schemas/message.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { parsePid } from '../../../../src/runtime/index.ts'
 import { noAcls, permissionsForMetrics } from '../../../../src/security/acl/index.ts'

@@ -1,6 +1,6 @@
 /** The versions and the recent failures of a service. */
 
-import type { Reply } from '../../../../protocol/message.ts'
+import type { Reply } from '../../../../protocol/schemas/message.ts'
 import {
   type GetService,
   GetVersions,

@@ -1,6 +1,6 @@
 /** Services and jobs, as described by their scheduler. */
 
-import { type Route, splitRoute } from '../../../../protocol/routes.ts'
+import { type Route, splitRoute } from '../../../../protocol/network/routes.ts'
 import type { ServiceAccess } from '../../../../protocol/work/index.ts'
 import {
   GetInstances,

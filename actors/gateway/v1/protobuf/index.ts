@@ -4,8 +4,8 @@
  * The library reads and writes the bytes, because code of our own is no faster end to end.
  */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { callLimits } from '../../../../protocol/codec.ts'
-import { toJson } from '../../../../protocol/json.ts'
+import { callLimits } from '../../../../protocol/encoding/codec.ts'
+import { toJson } from '../../../../protocol/encoding/json.ts'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
 import { executorMessages, schedulerMessages } from './client-messages.ts'
 import type { Field, FieldType, MessageType, Scalar } from './notation.ts'

@@ -1,5 +1,5 @@
 /** Calls that replace the data of a service, and keep what it had. */
-import type { Payload } from '../../../../protocol/message.ts'
+import type { Payload } from '../../../../protocol/schemas/message.ts'
 import type { ContinueRestore } from '../../../../protocol/work/index.ts'
 import { conflict, notFound } from '../../core/reasons.ts'
 import type { OpenRestore, Restore } from '../../data/restore.ts'

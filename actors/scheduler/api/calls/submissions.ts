@@ -1,7 +1,7 @@
 /** Calls about keys and owners (protocol/work/submissions.ts). An answer tells only what is written. */
 import { type Failure, failure } from '../../../../protocol/errors.ts'
-import type { Payload } from '../../../../protocol/message.ts'
 import type { Result } from '../../../../protocol/result.ts'
+import type { Payload } from '../../../../protocol/schemas/message.ts'
 import {
   type Finding,
   type RunOwner,

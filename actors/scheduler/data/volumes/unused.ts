@@ -3,8 +3,8 @@
  * back, or the service has adopted others. Only what operators are shown depends on this.
  */
 
+import { StatVolumes } from '../../../../protocol/agent/volume-copies.ts'
 import type { Resource } from '../../../../protocol/v1/index.ts'
-import { StatVolumes } from '../../../../protocol/volume-copies.ts'
 import type { UnusedVolume } from '../../../../protocol/work/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { usesStorage } from '../../../../src/workloads/storage.ts'

@@ -5,7 +5,7 @@
  * An *instance* is a main task together with its init tasks and sidecars. Its template describes
  * all of them.
  */
-import { hostNameOf } from '../../../../protocol/domains.ts'
+import { hostNameOf } from '../../../../protocol/network/domains.ts'
 import type { ContainerInfo } from '../../../../protocol/v1/container.ts'
 import type { ContainerNames } from '../../../../protocol/v1/container-names.ts'
 import { shortName } from '../../../../protocol/work/names.ts'

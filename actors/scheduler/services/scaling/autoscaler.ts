@@ -1,6 +1,7 @@
 /** Scales services with their load, which it gets from the agents. */
-import type { Reply } from '../../../../protocol/message.ts'
+
 import { GetContainers } from '../../../../protocol/operator/index.ts'
+import type { Reply } from '../../../../protocol/schemas/message.ts'
 import type { ContainerState } from '../../../../protocol/v1/state.ts'
 import { mebibyte } from '../../../../src/base/bytes.ts'
 import { lastingAmounts } from '../../../../src/workloads/parts.ts'

@@ -1,6 +1,6 @@
 /** What the commands `demand` and `retire` of a service are told, and what their output means. Pure. */
 
-import { hostNameOf } from '../../../../protocol/domains.ts'
+import { hostNameOf } from '../../../../protocol/network/domains.ts'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
 import type { TaskRecord } from '../../core/task-records.ts'
 import { excerptOf } from '../exec.ts'

@@ -1,7 +1,7 @@
 /** The secrets that routes name for TLS. Routes tell only public facts; proxies ask for the rest. */
 import { type Failure, fail } from '../../../../protocol/errors.ts'
+import { type RouteTls, splitRoute } from '../../../../protocol/network/routes.ts'
 import { err, ok, type Result } from '../../../../protocol/result.ts'
-import { type RouteTls, splitRoute } from '../../../../protocol/routes.ts'
 import { GetCertificate, validateCertificateCall } from '../../../../protocol/work/certificates.ts'
 import type { Reason } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'

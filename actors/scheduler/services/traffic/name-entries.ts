@@ -1,6 +1,6 @@
-/** The entries of a service in the table of names (protocol/names.ts). Pure. */
+/** The entries of a service in the table of names (protocol/network/names.ts). Pure. */
 
-import type { NameEndpoint, NameEntry, NameTarget } from '../../../../protocol/names.ts'
+import type { NameEndpoint, NameEntry, NameTarget } from '../../../../protocol/network/names.ts'
 import type { NetworkPolicy } from '../../../../protocol/v1/network-policy.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import {

@@ -3,7 +3,7 @@
  * names they describe only the moment of the launch.
  */
 
-import { hostNameOf } from '../../../../protocol/domains.ts'
+import { hostNameOf } from '../../../../protocol/network/domains.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
 import { hostPortText } from '../../../../src/base/input/address.ts'
 import { dependencyName } from '../../../../src/workloads/lifecycle.ts'

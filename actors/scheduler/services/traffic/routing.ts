@@ -1,5 +1,5 @@
 /** Tells proxies when the route of a service changes. */
-import type { Route } from '../../../../protocol/routes.ts'
+import type { Route } from '../../../../protocol/network/routes.ts'
 import { holdersOf, type RouteHolders } from '../../../../src/workloads/route-claims.ts'
 import { portClaim } from '../../../../src/workloads/traffic.ts'
 import { publishEvent } from '../../core/requests.ts'

@@ -1,9 +1,14 @@
 /**
- * Distributes the traffic of a service among its instances (protocol/routes.ts). Pure.
+ * Distributes the traffic of a service among its instances (protocol/network/routes.ts). Pure.
  *
  * An instance gets traffic from the moment it is ready until it is to end.
  */
-import type { Route, RouteRule, RouteTarget, RouteTls } from '../../../../protocol/routes.ts'
+import type {
+  Route,
+  RouteRule,
+  RouteTarget,
+  RouteTls,
+} from '../../../../protocol/network/routes.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { heldRoute, type RouteHolders } from '../../../../src/workloads/route-claims.ts'
 import { portOfRoute, type RouteDocument, routesOf } from '../../../../src/workloads/traffic.ts'

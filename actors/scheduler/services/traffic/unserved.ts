@@ -1,5 +1,5 @@
 /** The ports that proxies share or could not open. Proxies repeat them with each request for the routes. */
-import { type UnservedPort, unservedText } from '../../../../protocol/routes.ts'
+import { type UnservedPort, unservedText } from '../../../../protocol/network/routes.ts'
 import { routesOf } from '../../../../src/workloads/traffic.ts'
 import type { Service } from '../service.ts'
 import type { ProxyReport, ServicesState } from '../state.ts'

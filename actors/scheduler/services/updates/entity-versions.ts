@@ -1,5 +1,5 @@
 /** Records which entities each version of a service can read, and tells nodes that their update is over (protocol/work/entity-versions.ts). */
-import { checker } from '../../../../protocol/message.ts'
+import { checker } from '../../../../protocol/schemas/message.ts'
 import {
   ENTITY_VERSIONS_FILE,
   EntityVersions,

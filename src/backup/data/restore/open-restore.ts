@@ -1,6 +1,6 @@
 /** The calls about one restore that can fail without harm (protocol/work/restores.ts). */
 
-import type { Payload } from '../../../../protocol/message.ts'
+import type { Payload } from '../../../../protocol/schemas/message.ts'
 import { ContinueRestore, StartRestore, type WorkRestore } from '../../../../protocol/work/index.ts'
 import { CommandError, codeOf } from '../../../base/command-error.ts'
 import { poll, retry, sleepUnless } from '../../../base/time.ts'

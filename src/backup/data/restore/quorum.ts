@@ -1,6 +1,6 @@
 /** Finds out whether the replicated state of a service can answer. */
-import { Positions } from '../../../../protocol/log.ts'
-import type { Reply } from '../../../../protocol/message.ts'
+import { Positions } from '../../../../protocol/log/index.ts'
+import type { Reply } from '../../../../protocol/schemas/message.ts'
 import { nodeNameOf } from '../../../../protocol/work/names.ts'
 import { poll, realTime } from '../../../base/time.ts'
 import { agentsOf, idOf } from '../../../cluster/agents.ts'

@@ -1,6 +1,7 @@
 /** What `meseta entity get` prints of an entity. */
-import type { SentMessage } from '../../../../protocol/entity-history.ts'
-import { toJson } from '../../../../protocol/json.ts'
+
+import { toJson } from '../../../../protocol/encoding/json.ts'
+import type { SentMessage } from '../../../../protocol/entities/history.ts'
 import { counted } from '../../../base/counted.ts'
 import type { Inspection, Sent, ShownPromise } from '../../../cluster/entities.ts'
 import { renderJson } from '../../../terminal/listing.ts'

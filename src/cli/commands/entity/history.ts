@@ -1,6 +1,7 @@
 /** `meseta entity history`: the last turns of an entity. */
-import type { EntityHistory, HistoryEntry } from '../../../../protocol/entity-history.ts'
-import { toJson } from '../../../../protocol/json.ts'
+
+import { toJson } from '../../../../protocol/encoding/json.ts'
+import type { EntityHistory, HistoryEntry } from '../../../../protocol/entities/history.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { CommandError, codeOf } from '../../../base/command-error.ts'
 import { counted } from '../../../base/counted.ts'

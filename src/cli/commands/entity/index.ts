@@ -1,6 +1,6 @@
 /** `meseta entity`: actors by id, whose state is stored. */
 import Type from 'typebox'
-import { CREATE } from '../../../../protocol/entities.ts'
+import { CREATE } from '../../../../protocol/entities/index.ts'
 import { parseRunId } from '../../../../protocol/work/run-ids.ts'
 import { defined } from '../../../base/defined.ts'
 import { jsonOf } from '../../../base/json-of.ts'

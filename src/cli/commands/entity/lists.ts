@@ -1,7 +1,7 @@
 /** The verbs of `meseta entity` that list and count. They start no entity. */
 
 import Type from 'typebox'
-import { type EntityPage, LIST_LENGTH_MAX } from '../../../../protocol/entities.ts'
+import { type EntityPage, LIST_LENGTH_MAX } from '../../../../protocol/entities/index.ts'
 import { usage } from '../../../base/command-error.ts'
 import {
   type Client,

@@ -1,6 +1,7 @@
 /** How the verbs of `meseta entity` reach a service. */
-import { TIMEOUT_MS_MAX } from '../../../../protocol/entities.ts'
-import { absenceOf } from '../../../../protocol/entity-history.ts'
+
+import { absenceOf } from '../../../../protocol/entities/history.ts'
+import { TIMEOUT_MS_MAX } from '../../../../protocol/entities/index.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import {
   clientOf,

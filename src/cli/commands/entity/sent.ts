@@ -1,5 +1,5 @@
 /** `meseta entity stuck TYPE ID --sent`: the messages of one entity that are not handled yet. */
-import type { SentMessage } from '../../../../protocol/entity-history.ts'
+import type { SentMessage } from '../../../../protocol/entities/history.ts'
 import { usage } from '../../../base/command-error.ts'
 import { clientOf, findType, sentBy } from '../../../cluster/entities.ts'
 import type { ServiceOptions } from '../../../cluster/service-actors.ts'

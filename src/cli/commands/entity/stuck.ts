@@ -1,6 +1,11 @@
 /** `meseta entity stuck`, and the commands that act on its list. */
 import Type from 'typebox'
-import { ALL_TYPES, noticeKinds, type Stuck, stuckKinds } from '../../../../protocol/entities.ts'
+import {
+  ALL_TYPES,
+  noticeKinds,
+  type Stuck,
+  stuckKinds,
+} from '../../../../protocol/entities/index.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import { counted } from '../../../base/counted.ts'
 import { jsonOf } from '../../../base/json-of.ts'

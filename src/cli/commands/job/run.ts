@@ -1,6 +1,6 @@
 /** The commands that submit work: `job run` and `job start`. */
 import { createHash, randomUUID } from 'node:crypto'
-import type { Payload } from '../../../../protocol/message.ts'
+import type { Payload } from '../../../../protocol/schemas/message.ts'
 import {
   type Dependency,
   KEY_LENGTH_MAX,

@@ -1,7 +1,14 @@
-import { unpack } from '../../../../protocol/codec.ts'
-import { Append, CatchUp, Elect, Initialize, Positions, Resign } from '../../../../protocol/log.ts'
-import { schedulerStateId } from '../../../../protocol/restore.ts'
-import { LocateState } from '../../../../protocol/state.ts'
+import { unpack } from '../../../../protocol/encoding/codec.ts'
+import {
+  Append,
+  CatchUp,
+  Elect,
+  Initialize,
+  Positions,
+  Resign,
+} from '../../../../protocol/log/index.ts'
+import { LocateState } from '../../../../protocol/state/index.ts'
+import { schedulerStateId } from '../../../../protocol/work/backups.ts'
 import { CommandError } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { asNode } from '../../../cluster/nodes.ts'

@@ -1,7 +1,7 @@
 /** `meseta node`: the processes of the cluster. */
 import Type from 'typebox'
-import type { Payload, Reply } from '../../../../protocol/message.ts'
 import type { ReadLog } from '../../../../protocol/node.ts'
+import type { Payload, Reply } from '../../../../protocol/schemas/message.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import { withCluster } from '../../../cluster/connection.ts'
 import * as option from '../../../settings/option.ts'

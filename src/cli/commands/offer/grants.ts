@@ -3,7 +3,7 @@ import {
   type OfferGrant,
   type OfferGrantKey,
   offerGrantName,
-} from '../../../../protocol/offer-grants.ts'
+} from '../../../../protocol/master/offer-grants.ts'
 import {
   type OfferGrantState,
   RemoveOfferGrant,

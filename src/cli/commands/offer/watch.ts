@@ -1,6 +1,6 @@
-import { decode } from '../../../../protocol/codec.ts'
+import { decode } from '../../../../protocol/encoding/codec.ts'
 import { WatchOffers } from '../../../../protocol/operator/index.ts'
-import { type Event, validateEvent } from '../../../../protocol/scheduler.ts'
+import { type Event, validateEvent } from '../../../../protocol/scheduler/index.ts'
 import type { Offer } from '../../../../protocol/v1/offer.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { frameworkCandidates, frameworksOf } from '../../../cluster/frameworks.ts'

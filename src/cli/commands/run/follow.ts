@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { unixUserLabel } from '../../../../protocol/audit.ts'
+import { unixUserLabel } from '../../../../protocol/access/audit.ts'
 import { GetMaster } from '../../../../protocol/operator/index.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { pinoLog } from '../../../adapters/system/pino-log.ts'

@@ -1,8 +1,8 @@
 /** `meseta security issue`: logins for the brokers. */
 
 import { readFileSync } from 'node:fs'
+import { loginTags } from '../../../../protocol/access/teams.ts'
 import { defaultCluster } from '../../../../protocol/subjects.ts'
-import { loginTags } from '../../../../protocol/teams.ts'
 import { usage } from '../../../base/command-error.ts'
 import { checkName, directorySetting, placeOf } from '../../../host/authority/place.ts'
 import { reloadLine } from '../../../host/authority/revoking.ts'

@@ -1,7 +1,7 @@
 /** `meseta security token`: logins for the HTTP APIs and the web pages of gateways. */
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { loginTags } from '../../../../protocol/teams.ts'
+import { loginTags } from '../../../../protocol/access/teams.ts'
 import { commandError, usage } from '../../../base/command-error.ts'
 import { didYouMean } from '../../../base/input/suggestions.ts'
 import {

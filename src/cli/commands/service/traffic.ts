@@ -4,7 +4,7 @@ import {
   splitRoute,
   type UnservedPort,
   unservedText,
-} from '../../../../protocol/routes.ts'
+} from '../../../../protocol/network/routes.ts'
 import { GetRoutes, ShareTraffic } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
 import { withCluster } from '../../../cluster/connection.ts'

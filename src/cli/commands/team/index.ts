@@ -1,5 +1,6 @@
 /** `meseta team`: teams that share the cluster. */
 
+import type { Team } from '../../../../protocol/access/teams.ts'
 import {
   AddTeam,
   RemoveTeam,
@@ -7,7 +8,6 @@ import {
   type TeamState,
   UpdateQuota,
 } from '../../../../protocol/operator/index.ts'
-import type { Team } from '../../../../protocol/teams.ts'
 import { roleOfName } from '../../../../protocol/work/names.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'

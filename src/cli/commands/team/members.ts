@@ -1,8 +1,8 @@
 /** `meseta team member`: the members of teams, and their logins. */
 
 import { readFileSync } from 'node:fs'
+import { loginTags } from '../../../../protocol/access/teams.ts'
 import { AddMember, ForgetMember, RemoveMember } from '../../../../protocol/operator/index.ts'
-import { loginTags } from '../../../../protocol/teams.ts'
 import { CommandError, codeOf, usage } from '../../../base/command-error.ts'
 import {
   type ClusterClient,

@@ -1,7 +1,7 @@
 /** The options of `meseta team add` and `meseta team set`. Those that are not given change nothing. */
 import Type from 'typebox'
+import type { Team } from '../../../../protocol/access/teams.ts'
 import { UpdateWeights } from '../../../../protocol/operator/index.ts'
-import type { Team } from '../../../../protocol/teams.ts'
 import { usage } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
 import { allCapabilities, imageCapabilities } from '../../../containers/images/index.ts'

@@ -1,5 +1,5 @@
-import { taskUser } from '../../../../protocol/task-user.ts'
-import type { Team } from '../../../../protocol/teams.ts'
+import type { Team } from '../../../../protocol/access/teams.ts'
+import { taskUser } from '../../../../protocol/agent/task-user.ts'
 import { nodeUser, serverUser } from '../../../security/servers/server.ts'
 
 /**

@@ -1,7 +1,7 @@
 /** `meseta up`: runs a whole cluster on this machine until Ctrl-C. */
 
 import Type from 'typebox'
-import { preemptionFlags, preemptionOverrides } from '../../../../protocol/preemption.ts'
+import { preemptionFlags, preemptionOverrides } from '../../../../protocol/master/preemption.ts'
 import { systemPorts } from '../../../adapters/index.ts'
 import { downloadBroker } from '../../../adapters/nats/broker-cache.mjs'
 import { withToken } from '../../../adapters/nats/local-clusters.ts'

@@ -1,5 +1,5 @@
 /** The fields of Marathon's app, and which of them services support. For its API and for the import. */
-import { isObject } from '../../../../protocol/is-object.ts'
+import { isObject } from '../../../../protocol/schemas/is-object.ts'
 import { type Constraint, placeFrom } from '../constraints.ts'
 import { convertedParameters, type Volume } from '../container.ts'
 import {

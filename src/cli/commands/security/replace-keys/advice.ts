@@ -1,5 +1,5 @@
 /** What to do after new keys. A thief may have written the old lists, so odd entries are left out. */
-import { loginTags } from '../../../../../protocol/teams.ts'
+import { loginTags } from '../../../../../protocol/access/teams.ts'
 import type { Authority, Issued } from '../../../../security/broker/authority.ts'
 import { nameProblem, roleNames } from '../../../../security/broker/roles.ts'
 import { type Credential, kindOf, scopesOf } from '../../../../security/http/credentials.ts'

@@ -1,7 +1,7 @@
 /** Decides what a project becomes on one cluster, for one login. */
 import { isDeepStrictEqual } from 'node:util'
+import type { Team } from '../../../../../protocol/access/teams.ts'
 import { err, ok, type Result } from '../../../../../protocol/result.ts'
-import type { Team } from '../../../../../protocol/teams.ts'
 import { qualifyName, shortName } from '../../../../../protocol/work/names.ts'
 import { type CommandError, usage } from '../../../../base/command-error.ts'
 import type { AnsweredChange } from '../../../changes.ts'

@@ -2,7 +2,7 @@
  * The users of a Compose project's tasks. Files keep their owner, so a change of what a team may do
  * must not change who runs a service with data.
  */
-import type { Team } from '../../../../../protocol/teams.ts'
+import type { Team } from '../../../../../protocol/access/teams.ts'
 import { qualifyName } from '../../../../../protocol/work/names.ts'
 import { CommandError } from '../../../../base/command-error.ts'
 import { partsOf, tasksOf } from '../../../parts.ts'
