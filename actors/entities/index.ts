@@ -72,7 +72,7 @@ export type {
   PlainState,
   SignatureOf,
 } from './define/plain-types.ts'
-export type { Inspection } from './host/inspection.ts'
+export type { Inspection } from './host/inspection/inspection.ts'
 export { entityHandler } from './http/handler.ts'
 export type { EntityAccess, EntityHandlerOptions, EntityRoute } from './http/options.ts'
 

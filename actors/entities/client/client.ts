@@ -37,7 +37,7 @@ import type { EntityRequestOptions, EntityType } from '../define/definition.ts'
 import { creationOf, requestOf } from '../define/plain.ts'
 import type { MachineType, Signature } from '../define/plain-types.ts'
 import type { Hosted } from '../define/turn.ts'
-import type { Inspection } from '../host/inspection.ts'
+import type { Inspection } from '../host/inspection/inspection.ts'
 import { pathProblem } from '../xstate/outline.ts'
 import { Caller } from './caller.ts'
 import type {

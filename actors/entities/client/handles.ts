@@ -19,7 +19,7 @@ import type {
   MachineType,
   Signature,
 } from '../define/plain-types.ts'
-import type { Inspection } from '../host/inspection.ts'
+import type { Inspection } from '../host/inspection/inspection.ts'
 
 export interface RemoveOptions extends EntityRequestOptions {
   /**

@@ -8,11 +8,11 @@
  * new node, and none move between the other three.
  *
  * Two nodes may disagree about an entity's host for a while. That makes requests slower, but never
- * wrong, because only the current copy of an entity can commit (host/activation.ts).
+ * wrong, because only the current copy of an entity can commit (host/turns/activation.ts).
  *
  * A host is *on trial* if an update has started it, and it has not been healthy yet. Such a host
  * *withholds* its types: it leaves them to the healthy hosts, so that the update can still be
- * reverted (host/trial.ts).
+ * reverted (host/updates/trial.ts).
  */
 import { crc32 } from 'node:zlib'
 import { DescribeHost, type EntityAddress } from '../../../protocol/entities/index.ts'

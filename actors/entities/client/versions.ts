@@ -14,7 +14,7 @@
 import { INSPECT } from '../../../protocol/entities/index.ts'
 import type { Details } from '../../../protocol/errors.ts'
 import type { Outcome } from '../../../src/runtime/index.ts'
-import type { Inspection } from '../host/inspection.ts'
+import type { Inspection } from '../host/inspection/inspection.ts'
 
 /**
  * The version that the stored state or the message needs. Example: a node of version 1 cannot read

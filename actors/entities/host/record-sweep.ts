@@ -29,13 +29,13 @@ import {
 import { isIndexOutdated } from '../store/state-index.ts'
 import { type Loaded, loadedOf, stateOptions } from '../store/storage.ts'
 import { amendment } from '../store/writing.ts'
-import { HORIZON_MS } from './alarm.ts'
-import { keepFailing } from './attempts.ts'
-import { troublesOf } from './inspection.ts'
-import { openEntity } from './opening.ts'
-import { retimed, Upgrade } from './retiming.ts'
-import type { Rollout } from './rollout.ts'
+import { troublesOf } from './inspection/inspection.ts'
 import { Sweep, type SweepHost } from './sweeps.ts'
+import { HORIZON_MS } from './turns/alarm.ts'
+import { keepFailing } from './turns/attempts.ts'
+import { openEntity } from './turns/opening.ts'
+import { retimed, Upgrade } from './updates/retiming.ts'
+import type { Rollout } from './updates/rollout.ts'
 
 /** The most records that one request reads. */
 const BATCH_LENGTH = 100

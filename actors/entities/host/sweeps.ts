@@ -13,9 +13,9 @@ import { ListVariables } from '../../../protocol/state/index.ts'
 import { QUEUE_END, QUEUE_PREFIX } from '../store/queue.ts'
 import { DUE_PREFIX, dueName, receiverOfDue } from '../store/record.ts'
 import { stateOptions } from '../store/storage.ts'
-import type { Activation } from './activation.ts'
-import type { ActivationHost } from './activation-host.ts'
-import { HORIZON_MS } from './alarm.ts'
+import type { Activation } from './turns/activation.ts'
+import type { ActivationHost } from './turns/activation-host.ts'
+import { HORIZON_MS } from './turns/alarm.ts'
 
 /** The names in one page of a sweep, unless it chooses another length. */
 export const PAGE_LENGTH = 500

@@ -36,8 +36,8 @@ import type {
   TypeNotice,
 } from '../../../src/cluster/entities.ts'
 import type { MessageEvent } from '../define/messages.ts'
-import { CRASHES, decodeCrashes } from '../host/crashes.ts'
-import { decoded } from '../host/queries.ts'
+import { decoded } from '../host/inspection/queries.ts'
+import { CRASHES, decodeCrashes } from '../host/turns/crashes.ts'
 import { Change } from '../store/change.ts'
 import {
   DISCARDED_PREFIX,

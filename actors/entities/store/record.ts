@@ -11,7 +11,7 @@
  *     @mail/LABEL/LENGTH:ID/STAMP   a message from another entity, until the receiver takes it
  *     @state/LABEL/PATH/TIME/ID     empty; the machine has been in that state since that time
  *
- * queue.ts, given-up.ts and host/retiming.ts describe further variables.
+ * queue.ts, given-up.ts and host/updates/retiming.ts describe further variables.
  *
  * - The *label* names the entity's type. The *name* of an entity is `LABEL/ID`, as in `order/17`.
  * - A *turn* is the entity's handling of one request, message or timer.
@@ -179,7 +179,7 @@ const EntityRecord = Type.Object({
   snapshot: Type.Optional(Bytes),
   timers: Type.Array(Timer),
   /**
-   * The `after` timers that newer code has computed while the entity was idle (host/retiming.ts),
+   * The `after` timers that newer code has computed while the entity was idle (host/updates/retiming.ts),
    * and the record's `stamp` at that time. Read this field through `plannedOf`.
    */
   planned: Type.Optional(Type.Object({ stamp: Type.Number(), timers: Type.Array(Timer) })),

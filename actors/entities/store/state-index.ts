@@ -15,7 +15,7 @@
  * entities that long afterwards.
  */
 import { createHash } from 'node:crypto'
-import type { Instance } from '../host/instance.ts'
+import type { Instance } from '../host/turns/instance.ts'
 import type { StoredSnapshot } from '../xstate/stored.ts'
 import type { Change } from './change.ts'
 import { decodeData } from './data.ts'

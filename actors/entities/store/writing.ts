@@ -10,8 +10,8 @@
  * An *invocation* is a promise or callback that the entity's machine has started. *Receipts* are
  * the stored answers that make a repeated request take effect once (receipts.ts).
  */
-import { failureOf, wantedRuns } from '../host/attempts.ts'
-import type { Instance } from '../host/instance.ts'
+import { failureOf, wantedRuns } from '../host/turns/attempts.ts'
+import type { Instance } from '../host/turns/instance.ts'
 import { Change, EXCESS } from './change.ts'
 import { dueMsOf, jobOf, matchJobs } from './jobs.ts'
 import { placesOf, storeQueued, type Wanted } from './queue.ts'
@@ -72,7 +72,7 @@ export function writeRecord(
   if (!change.isWrite) return
   if (queued.length + former.length > 0) storeQueued(record, queued, name, change)
   record.format = FORMAT
-  // Planned timers (host/retiming.ts) are only for an idle entity. This write stores the real ones.
+  // Planned timers (host/updates/retiming.ts) are only for an idle entity. This write stores the real ones.
   delete record.planned
   // An update has turned the option `history` off.
   if (record.history && instance.type.historyMax === 0) record.history = undefined

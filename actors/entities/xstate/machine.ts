@@ -234,7 +234,7 @@ export class MachineLogic implements Logic {
    * if both the checksum of the definition and the `version` are unchanged.
    * @param isOlder the snapshot has a lower `version`, so new invokes may start
    * @param planned the `after` timers that newer code has computed while the entity was idle
-   *   (host/retiming.ts). They replace the stored `after` timers
+   *   (host/updates/retiming.ts). They replace the stored `after` timers
    * @throws Error if the snapshot does not fit, which makes the entity unreadable
    */
   adopt(turn: Turn, isOlder: boolean, planned?: readonly Timer[]): void {
