@@ -9,9 +9,9 @@
 import { assertEvent, setup } from 'xstate'
 import type { Context, ExitNotice, Pid, ReplyTo } from '../../src/runtime/index.ts'
 import { describe } from '../../src/runtime/index.ts'
+import { loadIfComplete } from './adoption/loading.ts'
 import type { StoredRecord } from './core/store.ts'
 import { type LeaderArgs, prepare, schedulerOf, type Work } from './leader.ts'
-import { loadIfComplete } from './restore/loading.ts'
 
 interface Life {
   readonly cx: Context

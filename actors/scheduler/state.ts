@@ -1,4 +1,6 @@
 /** The parts of the leading scheduler, from the lowest floor up. README.md says what each one owns. */
+
+import type { Adoption } from './adoption/adoption.ts'
 import type { Exclusive } from './core/exclusive.ts'
 import { type Core, scheduleEvaluation } from './core/state.ts'
 import type { StoredRecord } from './core/store.ts'
@@ -14,7 +16,6 @@ import { Names } from './names/table.ts'
 import { imagesHook } from './placement/launch/images.ts'
 import { createPlacement } from './placement/place.ts'
 import type { PlacementState } from './placement/state.ts'
-import type { Adoption } from './restore/adoption.ts'
 import { registryLoginHook, secretsHook } from './secrets/launching.ts'
 import { loadSecrets, type SecretsState } from './secrets/store.ts'
 import { createServices, type ServicesState } from './services/state.ts'

@@ -12,7 +12,7 @@ const floors = [
   ['data', 'files', 'logins', 'names', 'secrets'],
   ['placement'],
   ['services', 'jobs'],
-  ['transfers', 'restore', 'migration'],
+  ['transfers', 'adoption', 'migration'],
   ['state.ts'],
   ['api', 'evaluate.ts', 'events.ts'],
   ['leader.ts'],

@@ -19,7 +19,7 @@ import {
 } from '../../../src/security/acl/index.ts'
 import { because, withRefusals } from '../core/reasons.ts'
 import type { Workload } from '../core/workload.ts'
-import type { SeesFramework } from '../placement/held-offers.ts'
+import type { SeesFramework } from '../placement/explain/held-offers.ts'
 import type { SchedulerState } from '../state.ts'
 import { foreignHostIn } from './foreign-hosts.ts'
 import type { Caller } from './handlers.ts'

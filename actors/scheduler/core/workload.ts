@@ -18,7 +18,7 @@ export interface HasIdempotencyRecords {
   answers?: IdempotencyRecord[]
 }
 
-/** A document that may come from a backup (restore/documents.ts). */
+/** A document that may come from a backup (adoption/documents.ts). */
 interface Restorable {
   /** Present for as long as it names the storage that it had in the backup. */
   from_backup?: {

@@ -51,7 +51,7 @@ export interface Obstacle {
   readonly unrecorded: readonly VolumeBinding[]
 }
 
-/** Knows which volumes may be newer than the restored records (restore/volumes.ts). */
+/** Knows which volumes may be newer than the restored records (adoption/volumes.ts). */
 export interface Doubts {
   claimsOn(holder: Holder): RestoreClaim[]
   /** An operator wants its present volumes, and no others. Calls `then` when that is written. */

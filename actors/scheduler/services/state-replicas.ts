@@ -12,7 +12,7 @@ import type { VolumeBinding } from '../core/groups.ts'
 import { because, maybe } from '../core/reasons.ts'
 import type { Core } from '../core/state.ts'
 import { idOf } from '../core/survey.ts'
-import { trialsOf } from '../placement/trial.ts'
+import { trialsOf } from '../placement/explain/trial.ts'
 import { setCount } from './scaling/indexes.ts'
 import { isAvailable, isReady, type Service, versionOf } from './service.ts'
 

@@ -1,5 +1,5 @@
 /** Runs operators' plans for data, and shows that each rule fails without a guard of the scheduler. */
-import { RestoredVolumes } from '../../../actors/scheduler/restore/volumes.ts'
+import { RestoredVolumes } from '../../../actors/scheduler/adoption/volumes.ts'
 import { ServiceWorkload } from '../../../actors/scheduler/services/workload.ts'
 import { testSeed } from '../../support/seed.ts'
 import { assert, suite } from '../../support/suite.ts'

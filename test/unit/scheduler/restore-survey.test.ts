@@ -1,6 +1,6 @@
 /** What a restored scheduler learns from the master. */
-import { survey } from '../../../actors/scheduler/restore/survey.ts'
-import { RestoredVolumes } from '../../../actors/scheduler/restore/volumes.ts'
+import { survey } from '../../../actors/scheduler/adoption/survey.ts'
+import { RestoredVolumes } from '../../../actors/scheduler/adoption/volumes.ts'
 import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import { ok } from '../../../protocol/result.ts'
 import { assert, suite } from '../../support/suite.ts'

@@ -1,7 +1,8 @@
 /** The scheduler's one view of the cluster. */
+
+import { survey as surveyAfterRestore } from '../../../actors/scheduler/adoption/survey.ts'
 import { Books } from '../../../actors/scheduler/core/books.ts'
 import { Surveyor } from '../../../actors/scheduler/core/survey.ts'
-import { survey as surveyAfterRestore } from '../../../actors/scheduler/restore/survey.ts'
 import { decode, encode } from '../../../protocol/encoding/codec.ts'
 import { err, ok } from '../../../protocol/result.ts'
 import { assert, suite } from '../../support/suite.ts'

@@ -46,7 +46,7 @@ import {
 } from '../../jobs/workload.ts'
 import { loginsState } from '../../logins/list.ts'
 import { describeFormerDefaults } from '../../migration/defaults.ts'
-import type { SeesFramework } from '../../placement/held-offers.ts'
+import type { SeesFramework } from '../../placement/explain/held-offers.ts'
 import { forgetPlan } from '../../placement/place.ts'
 import { frameworksSeenBy, maySee, mayUse } from '../access.ts'
 import type { Answer, Caller, Handlers } from '../handlers.ts'

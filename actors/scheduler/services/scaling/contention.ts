@@ -4,7 +4,7 @@ import { GetMetrics } from '../../../../protocol/operator/index.ts'
 import { readList } from '../../core/requests.ts'
 import { rolesOfName } from '../../core/roles.ts'
 import { OUTDATED_MS } from '../../core/survey.ts'
-import { explainQuota } from '../../placement/failures.ts'
+import { explainQuota } from '../../placement/explain/failures.ts'
 import type { PlacementState } from '../../placement/state.ts'
 
 const waitingGauge = /^allocator\/mesos\/roles\/(.+)\/tasks_waiting_for_room$/

@@ -6,9 +6,9 @@
  * Example: a task needs 8 cpus, and the master has kept 6 for it on host a so far. The user reads
  * "room is being kept for it on a (still missing: 2 cpus) until other tasks end".
  */
-import { ExplainOffers, type OfferExplanation } from '../../../protocol/operator/index.ts'
-import { type Amounts, toAmounts } from '../../../src/workloads/fit/amounts.ts'
-import { readList } from '../core/requests.ts'
+import { ExplainOffers, type OfferExplanation } from '../../../../protocol/operator/index.ts'
+import { type Amounts, toAmounts } from '../../../../src/workloads/fit/amounts.ts'
+import { readList } from '../../core/requests.ts'
 import type { Topic } from './inquiry.ts'
 
 /**

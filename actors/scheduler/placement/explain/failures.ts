@@ -14,10 +14,10 @@
  * agents with 8 gets `FITS_NOWHERE`, and not a list of what each agent lacks.
  */
 
-import type { Offer, Resource } from '../../../protocol/v1/index.ts'
-import type { Reason } from '../../../protocol/work/index.ts'
-import { defined } from '../../../src/base/defined.ts'
-import { reservationRole } from '../../../src/resources/index.ts'
+import type { Offer, Resource } from '../../../../protocol/v1/index.ts'
+import type { Reason } from '../../../../protocol/work/index.ts'
+import { defined } from '../../../../src/base/defined.ts'
+import { reservationRole } from '../../../../src/resources/index.ts'
 import {
   AMOUNT_NAMES,
   type Amounts,
@@ -27,8 +27,8 @@ import {
   noAmounts,
   type SomeAmounts,
   toAmounts,
-} from '../../../src/workloads/fit/amounts.ts'
-import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
+} from '../../../../src/workloads/fit/amounts.ts'
+import { Constraints, SpreadCounts } from '../../../../src/workloads/fit/constraints.ts'
 import {
   type HostObstacle,
   idleMetricText,
@@ -39,28 +39,28 @@ import {
   quantityText,
   shortageOf,
   shortageText,
-} from '../../../src/workloads/fit/obstacles.ts'
-import { quotaExcess } from '../../../src/workloads/fit/quota.ts'
-import { launchAmounts } from '../../../src/workloads/parts.ts'
-import type { Template } from '../../../src/workloads/spec.ts'
-import { usesStorage } from '../../../src/workloads/storage.ts'
-import { storageOf } from '../../../src/workloads/uses.ts'
-import { nextTemplateOf, type PendingTask, siblingsOf, type TaskGroup } from '../core/groups.ts'
-import { because } from '../core/reasons.ts'
-import { rolesOfName, topRoleOf } from '../core/roles.ts'
-import { type ClusterSurvey, OUTDATED_MS } from '../core/survey.ts'
-import type { TaskRecord } from '../core/task-records.ts'
-import type { DataState } from '../data/state.ts'
-import { holderText } from '../data/subjects.ts'
-import { barredAgents, storageNeeds, type Tie, tieOf } from '../data/ties.ts'
-import { explainObstacle } from '../data/watch.ts'
-import { newVolumesMb } from './fit.ts'
+} from '../../../../src/workloads/fit/obstacles.ts'
+import { quotaExcess } from '../../../../src/workloads/fit/quota.ts'
+import { launchAmounts } from '../../../../src/workloads/parts.ts'
+import type { Template } from '../../../../src/workloads/spec.ts'
+import { usesStorage } from '../../../../src/workloads/storage.ts'
+import { storageOf } from '../../../../src/workloads/uses.ts'
+import { nextTemplateOf, type PendingTask, siblingsOf, type TaskGroup } from '../../core/groups.ts'
+import { because } from '../../core/reasons.ts'
+import { rolesOfName, topRoleOf } from '../../core/roles.ts'
+import { type ClusterSurvey, OUTDATED_MS } from '../../core/survey.ts'
+import type { TaskRecord } from '../../core/task-records.ts'
+import type { DataState } from '../../data/state.ts'
+import { holderText } from '../../data/subjects.ts'
+import { barredAgents, storageNeeds, type Tie, tieOf } from '../../data/ties.ts'
+import { explainObstacle } from '../../data/watch.ts'
+import { newVolumesMb } from '../fit.ts'
+import { capacityOf, consumedBy, unusedGuarantees } from '../queue/capacity.ts'
+import type { PlacementState } from '../state.ts'
+import { wholeAgent } from '../survey.ts'
 import { explainHeldOffers, type SeesFramework } from './held-offers.ts'
 import { KEPT_AFTER_MS } from './kept-rooms.ts'
-import { capacityOf, consumedBy, unusedGuarantees } from './queue/capacity.ts'
 import { entryOf, explainBarrier, explainKeptRoom, explainReservation } from './reserved.ts'
-import type { PlacementState } from './state.ts'
-import { wholeAgent } from './survey.ts'
 import { type Question, trialsOf } from './trial.ts'
 
 /**

@@ -5,27 +5,27 @@
  * Example: an instance with storage has 2 cpus, and its host has 1 more free. The new version needs
  * 4. The old instance must stop first, and then its successor still lacks 1 cpu.
  */
-import type { Reason } from '../../../protocol/work/index.ts'
-import { minimumAvailable } from '../../../src/workloads/budget.ts'
-import { addAmounts, toAmounts } from '../../../src/workloads/fit/amounts.ts'
-import { placesOf } from '../../../src/workloads/fit/attributes.ts'
-import { countedAttributes, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
-import { shortageOf } from '../../../src/workloads/fit/obstacles.ts'
-import { leftOf, quotaUseOf } from '../../../src/workloads/fit/quota.ts'
+import type { Reason } from '../../../../protocol/work/index.ts'
+import { minimumAvailable } from '../../../../src/workloads/budget.ts'
+import { addAmounts, toAmounts } from '../../../../src/workloads/fit/amounts.ts'
+import { placesOf } from '../../../../src/workloads/fit/attributes.ts'
+import { countedAttributes, SpreadCounts } from '../../../../src/workloads/fit/constraints.ts'
+import { shortageOf } from '../../../../src/workloads/fit/obstacles.ts'
+import { leftOf, quotaUseOf } from '../../../../src/workloads/fit/quota.ts'
 import {
   awaitsRoomText,
   noRoomBesideText,
   outageText,
-} from '../../../src/workloads/fit/update-texts.ts'
-import type { ServiceDocument } from '../../../src/workloads/spec.ts'
-import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
-import { because } from '../core/reasons.ts'
-import { roleOfTask, rolesOfName, topRoleOf } from '../core/roles.ts'
-import { OUTDATED_MS } from '../core/survey.ts'
-import type { TaskRecord } from '../core/task-records.ts'
-import type { Workload } from '../core/workload.ts'
-import { capacityOf, consumedBy } from './queue/capacity.ts'
-import type { PlacementState } from './state.ts'
+} from '../../../../src/workloads/fit/update-texts.ts'
+import type { ServiceDocument } from '../../../../src/workloads/spec.ts'
+import { ownStorage, usesStorage } from '../../../../src/workloads/storage.ts'
+import { because } from '../../core/reasons.ts'
+import { roleOfTask, rolesOfName, topRoleOf } from '../../core/roles.ts'
+import { OUTDATED_MS } from '../../core/survey.ts'
+import type { TaskRecord } from '../../core/task-records.ts'
+import type { Workload } from '../../core/workload.ts'
+import { capacityOf, consumedBy } from '../queue/capacity.ts'
+import type { PlacementState } from '../state.ts'
 import { type Question, type Trials, trialsOf } from './trial.ts'
 
 interface Update {

@@ -4,18 +4,18 @@
  * looks empty.
  */
 
-import { GetFrameworks } from '../../../protocol/operator/index.ts'
+import { GetFrameworks } from '../../../../protocol/operator/index.ts'
 import {
   blocksOthers,
   heldOffersText,
   holdersAmong,
-} from '../../../protocol/scheduler/held-offers.ts'
-import type { FrameworkInfo, FrameworkState } from '../../../protocol/v1/index.ts'
-import type { Reason } from '../../../protocol/work/index.ts'
-import { amountsIn, excessOf, toAmounts } from '../../../src/workloads/fit/amounts.ts'
-import { nextTemplateOf, type TaskGroup } from '../core/groups.ts'
-import { because } from '../core/reasons.ts'
-import { readList } from '../core/requests.ts'
+} from '../../../../protocol/scheduler/held-offers.ts'
+import type { FrameworkInfo, FrameworkState } from '../../../../protocol/v1/index.ts'
+import type { Reason } from '../../../../protocol/work/index.ts'
+import { amountsIn, excessOf, toAmounts } from '../../../../src/workloads/fit/amounts.ts'
+import { nextTemplateOf, type TaskGroup } from '../../core/groups.ts'
+import { because } from '../../core/reasons.ts'
+import { readList } from '../../core/requests.ts'
 import type { Topic } from './inquiry.ts'
 
 /** Whether the user who reads a reason may know the name of a framework. */

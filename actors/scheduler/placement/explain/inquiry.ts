@@ -2,7 +2,7 @@
  * A question to the master whose answer only explains a wait. So the scheduler asks only when a
  * user wants to know why work waits.
  */
-import type { Context } from '../../../src/runtime/index.ts'
+import type { Context } from '../../../../src/runtime/index.ts'
 
 export interface Topic<Found> {
   /** An answer is reused for `freshMs`, and explains nothing after `outdatedMs`. */

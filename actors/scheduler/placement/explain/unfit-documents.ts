@@ -1,19 +1,19 @@
 /** Warns of services and jobs that would not run, or only in part, even in an idle cluster. */
-import type { Finding, Reason } from '../../../protocol/work/index.ts'
-import { type Amounts, addAmounts, noAmounts } from '../../../src/workloads/fit/amounts.ts'
-import { idleMetricText, limitsText } from '../../../src/workloads/fit/obstacles.ts'
-import { quotaExcess, quotaUseOf } from '../../../src/workloads/fit/quota.ts'
+import type { Finding, Reason } from '../../../../protocol/work/index.ts'
+import { type Amounts, addAmounts, noAmounts } from '../../../../src/workloads/fit/amounts.ts'
+import { idleMetricText, limitsText } from '../../../../src/workloads/fit/obstacles.ts'
+import { quotaExcess, quotaUseOf } from '../../../../src/workloads/fit/quota.ts'
 import type {
   JobDocument,
   ServiceDocument,
   Template,
   WorkloadDocuments,
-} from '../../../src/workloads/spec.ts'
-import { eachDocument } from '../../../src/workloads/uses.ts'
-import { because, maybe } from '../core/reasons.ts'
-import { rolesOfName, topRoleOf } from '../core/roles.ts'
-import type { Core } from '../core/state.ts'
-import { OUTDATED_MS } from '../core/survey.ts'
+} from '../../../../src/workloads/spec.ts'
+import { eachDocument } from '../../../../src/workloads/uses.ts'
+import { because, maybe } from '../../core/reasons.ts'
+import { rolesOfName, topRoleOf } from '../../core/roles.ts'
+import type { Core } from '../../core/state.ts'
+import { OUTDATED_MS } from '../../core/survey.ts'
 import { type Question, type Trials, trialsOf } from './trial.ts'
 
 /** So that the answer fits into a message. */

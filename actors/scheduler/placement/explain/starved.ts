@@ -8,12 +8,12 @@
  * driver's task looks healthy, and yet it makes no progress.
  */
 
-import { ExplainOffers, GetFrameworks } from '../../../protocol/operator/index.ts'
-import type { Reply } from '../../../protocol/schemas/message.ts'
-import { readList } from '../core/requests.ts'
-import { afterEach, type Core } from '../core/state.ts'
-import { executorsOf } from './driver-admission.ts'
-import { parentTaskOf } from './survey.ts'
+import { ExplainOffers, GetFrameworks } from '../../../../protocol/operator/index.ts'
+import type { Reply } from '../../../../protocol/schemas/message.ts'
+import { readList } from '../../core/requests.ts'
+import { afterEach, type Core } from '../../core/state.ts'
+import { executorsOf } from '../driver-admission.ts'
+import { parentTaskOf } from '../survey.ts'
 
 /** The most drivers that are examined, because each costs a call to the master. */
 const ASKED_MAX = 100

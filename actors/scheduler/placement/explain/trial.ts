@@ -3,28 +3,33 @@
  * trial applies the rules of fit.ts to all agents of the survey, and launches nothing. Offers play
  * no part, so the answer does not depend on which agents were offered last.
  */
-import type { Resource } from '../../../protocol/v1/index.ts'
-import { isAllocatableTo, resources, subtract, unallocate } from '../../../src/resources/index.ts'
-import { addAmounts, amountsIn, excessOf } from '../../../src/workloads/fit/amounts.ts'
-import { Constraints, SpreadCounts } from '../../../src/workloads/fit/constraints.ts'
-import { missingFeature } from '../../../src/workloads/fit/features.ts'
-import type { HostObstacle, Metric, Obstacle } from '../../../src/workloads/fit/obstacles.ts'
-import { launchAmounts } from '../../../src/workloads/parts.ts'
-import { ownStorage, usesStorage } from '../../../src/workloads/storage.ts'
-import { rolesOfName } from '../core/roles.ts'
-import { type Core, VACATE_MS } from '../core/state.ts'
+import type { Resource } from '../../../../protocol/v1/index.ts'
+import {
+  isAllocatableTo,
+  resources,
+  subtract,
+  unallocate,
+} from '../../../../src/resources/index.ts'
+import { addAmounts, amountsIn, excessOf } from '../../../../src/workloads/fit/amounts.ts'
+import { Constraints, SpreadCounts } from '../../../../src/workloads/fit/constraints.ts'
+import { missingFeature } from '../../../../src/workloads/fit/features.ts'
+import type { HostObstacle, Metric, Obstacle } from '../../../../src/workloads/fit/obstacles.ts'
+import { launchAmounts } from '../../../../src/workloads/parts.ts'
+import { ownStorage, usesStorage } from '../../../../src/workloads/storage.ts'
+import { rolesOfName } from '../../core/roles.ts'
+import { type Core, VACATE_MS } from '../../core/state.ts'
 import {
   type ClusterSurvey,
   FRESH_MS,
   idOf,
   OUTDATED_MS,
   type SurveyedAgent,
-} from '../core/survey.ts'
-import type { Wanted } from '../core/workload.ts'
-import { bindingIdOf } from '../data/volumes/bindings.ts'
-import { type PlacementRequest, RemainingOffer, shapeOf, trialRequest } from './fit.ts'
-import { type PortsToLeave, portsToLeave } from './host-ports.ts'
-import { foreignUse, wholeOffer } from './survey.ts'
+} from '../../core/survey.ts'
+import type { Wanted } from '../../core/workload.ts'
+import { bindingIdOf } from '../../data/volumes/bindings.ts'
+import { type PlacementRequest, RemainingOffer, shapeOf, trialRequest } from '../fit.ts'
+import { type PortsToLeave, portsToLeave } from '../host-ports.ts'
+import { foreignUse, wholeOffer } from '../survey.ts'
 
 /** `free`: beside the tasks that run now. `idle`: if the agents ran nothing. */
 type View = 'free' | 'idle'
