@@ -1,4 +1,4 @@
-/** Who may use reserved room, as `docs/share/teams.md` says. */
+/** Who may use reserved room, as `docs/reference/queue.md` says. */
 import { isShownToReserve, type Moment, mayBeBefore, type Task, type Waiter } from './history.ts'
 import { type QueuePlan, rankOf, resources, roleOf, usedBy, type Work } from './plan.ts'
 import {
