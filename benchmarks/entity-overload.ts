@@ -79,7 +79,8 @@ async function rates(cluster: Cluster, name: string, ms: number, saturating: num
   const rateWith = async (count: number, warmUpMs: number, forMs: number) => {
     callers.raiseTo(count)
     await pause(quick ? 100 : warmUpMs)
-    const [before, startMs] = [callers.answered, performance.now()]
+    const before = callers.answered
+    const startMs = performance.now()
     await pause(quick ? 500 : forMs)
     return (1000 * (callers.answered - before)) / (performance.now() - startMs)
   }
@@ -109,7 +110,8 @@ async function backlog(cluster: Cluster) {
   const callers = load(cluster, 0)
   callers.raiseTo(quick ? 64 : 4_096)
   const startMs = performance.now()
-  const [mail, requests] = [new Standstill(), new Standstill()]
+  const mail = new Standstill()
+  const requests = new Standstill()
   const timer = setInterval(() => requests.note(callers.answered), 50)
   const query = { prefix: '@mail/', counts: true }
   let isKilled = false
@@ -133,7 +135,8 @@ async function backlog(cluster: Cluster) {
 }
 
 async function repairs({ url, actors, counters }: Cluster) {
-  const [invoices, payments] = [entitiesOf(actors, Invoice), entitiesOf(actors, Payment)]
+  const invoices = entitiesOf(actors, Invoice)
+  const payments = entitiesOf(actors, Payment)
   const command = (...args: string[]) =>
     promisify(execFile)(
       process.execPath,

@@ -280,7 +280,8 @@ async function runBatch(
   const shared = { perOffer: realInFlight, each, command: 'true', refuseSeconds: 0 }
   const options = { ...shared, name, inFlight: realInFlight, more }
   return streamed(bench, options, async (stream) => {
-    const [before, beginMs] = [cpuMs(), performance.now()]
+    const before = cpuMs()
+    const beginMs = performance.now()
     while (stream.finished === 0 || performance.now() - beginMs < durationMs) await pause()
     await stream.stop()
     const perSecond = (1000 * stream.finished) / (performance.now() - beginMs)
@@ -311,10 +312,8 @@ async function besideBaseline(): Promise<Line[]> {
       for (const { bench, nodes, batches } of round % 2 === 0 ? sides : sides.toReversed())
         batches.push(await runBatch(bench, nodes, alternation.batchMs, more))
     }
-    const [before, now] = [
-      lineOf(`${what}, BASELINE`, sides[0]!.batches),
-      lineOf(what, sides[1]!.batches),
-    ]
+    const before = lineOf(`${what}, BASELINE`, sides[0]!.batches)
+    const now = lineOf(what, sides[1]!.batches)
     lines.push(before, {
       ...now,
       limit: before.value,

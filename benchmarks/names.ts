@@ -23,7 +23,8 @@ const { values: flags } = parseArgs({
     seconds: { type: 'string', default: '1' },
   },
 })
-const [services, rounds] = [Number(flags.services), Number(flags.rounds)]
+const services = Number(flags.services)
+const rounds = Number(flags.rounds)
 const measuredMs = Number(flags.seconds) * 1000
 const TEAMS = 20
 
@@ -33,7 +34,8 @@ const sink = `require('node:net').createServer((socket) => socket.on('error', ()
 /** Prints the bytes per second that it could send to HOST PORT. */
 const source = `
 const socket = require('node:net').connect(process.argv[2], process.argv[1], async () => {
-  const [chunk, begin] = [Buffer.alloc(2 ** 20), performance.now()]
+  const chunk = Buffer.alloc(2 ** 20)
+  const begin = performance.now()
   while (performance.now() - begin < ${measuredMs}) await new Promise((sent) => socket.write(chunk, sent))
   console.log(socket.bytesWritten / (performance.now() - begin) * 1000)
   process.exit()
@@ -207,7 +209,8 @@ async function changes(all: readonly [Host, ...Host[]]) {
       .split('\n')
       .slice(0, -1)
       .map((line) => JSON.parse(line))
-  const [times, sizes]: [number[], number[]] = [[], []]
+  const times: number[] = []
+  const sizes: number[] = []
   for (let round = 0; round < rounds; round++) {
     const known = seenBy(published).length
     await server.run(`meseta service scale team0/changing ${round + 2}`)

@@ -93,7 +93,8 @@ try {
   await secondsOf('pool', 'nothing', 1)
   const figures = []
   for (const { name, work, count, other } of cases) {
-    const [own, others]: [number[], number[]] = [[], []]
+    const own: number[] = []
+    const others: number[] = []
     for (let round = 0; round < (flags.quick ? 1 : Number(flags.repeats)); round++) {
       own.push(await secondsOf('pool', work, count))
       if (other && existsSync(pythons[other])) others.push(await secondsOf(other, work, count))

@@ -125,7 +125,9 @@ async function run(): Promise<Report> {
     const finished = () => streams.reduce((sum, stream) => sum + stream.finished, 0)
     await pause(warmMs)
     for (const { runningMs } of streams) runningMs.length = 0
-    const [begin, done, cpu] = [performance.now(), finished(), master.usage().cpuMs]
+    const begin = performance.now()
+    const done = finished()
+    const cpu = master.usage().cpuMs
     let said = begin
     let last = { count: done, ms: begin }
     while (finished() < tasks) {
@@ -153,7 +155,8 @@ async function run(): Promise<Report> {
     const halves = half.map(({ stream }) => stream)
     for (const stream of halves) stream.runningMs.length = 0
     const finishedHalf = () => halves.reduce((sum, stream) => sum + stream.finished, 0)
-    const [halfBegin, halfDone] = [performance.now(), finishedHalf()]
+    const halfBegin = performance.now()
+    const halfDone = finishedHalf()
     const sums = weights.map(() => 0)
     while (performance.now() - halfBegin < halfRateMs) {
       await pause(sampleMs)
@@ -183,7 +186,8 @@ async function run(): Promise<Report> {
         p99: percentile(halfMs, 99),
       },
       shares: weights.map((weight, index) => {
-        const [share, ideal] = [sums[index]! / total, weight / weightSum]
+        const share = sums[index]! / total
+        const ideal = weight / weightSum
         return { weight, share, ideal, error: Math.abs(share / ideal - 1) }
       }),
       masterCpuMsPerTask: (cpuMs - cpu) / counted,

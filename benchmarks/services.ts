@@ -80,7 +80,8 @@ async function measure(program: string | undefined): Promise<Figures> {
       const work = {
         service: Object.fromEntries(names.map((name) => [name, document(instances)])),
       }
-      const [begin, before] = [performance.now(), scheduler.usage().cpuMs]
+      const begin = performance.now()
+      const before = scheduler.usage().cpuMs
       await applyWork(client, work)
       await untilRunning(client, services * instances)
       const runningSeconds = (performance.now() - begin) / 1000

@@ -125,7 +125,8 @@ async function repeat(seed: number, engines: Engines): Promise<Repeat> {
 function figuresOf({ what, of, isTime, isPart, aim }: Row, repeats: readonly Repeat[]) {
   const gainOf = (fixed: number, shared: number) => (isTime ? fixed / shared : shared / fixed)
   const mean = (mode: Mode) => sum(repeats.map((each) => of(each[mode]))) / repeats.length
-  const [fixed, shared] = [mean('fixed'), mean('shared')]
+  const fixed = mean('fixed')
+  const shared = mean('shared')
   if (isPart) return { what, fixed, shared }
   const gains = repeats.map((each) => gainOf(of(each.fixed), of(each.shared)))
   return { what, fixed, shared, gain: gainOf(fixed, shared), gains, aim }

@@ -233,7 +233,8 @@ async function measureIdle({ bench, masters, agents, nodes }: Cluster): Promise<
 
 async function measureFailover({ bench, masters, client, agents }: Cluster): Promise<Figures> {
   const elections = masters.elections
-  let [killedMs, electedMs] = [0, 0]
+  let killedMs = 0
+  let electedMs = 0
   await agentsAdded(bench, agents, async () => {
     ;({ killedMs, electedMs } = await masters.failOver())
   })

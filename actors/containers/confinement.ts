@@ -49,7 +49,8 @@ export function confinementProblem(
   const scope = { team, memoryMb: requestedMb, hasImage }
   const [excess] = container === undefined ? [] : excessesIn(containerFields, container, scope)
   if (excess !== undefined) return `the container ${withAdvice(excess, team)}`
-  const [profile, own] = [container?.linux_info?.seccomp?.profile_name, profileOfTeams(rights)]
+  const profile = container?.linux_info?.seccomp?.profile_name
+  const own = profileOfTeams(rights)
   if (hasImage && team?.seccomp !== false && (profile ?? own) !== own) {
     const problem = `the tasks of a team must use the agent's seccomp profile ${own}, not ${profile}`
     return withAdvice({ problem, option: '--no-seccomp' }, team)

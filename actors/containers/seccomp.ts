@@ -12,7 +12,8 @@ import type { AgentPrivileges } from './host/support.ts'
 import { readText } from './record.ts'
 
 /** The profile of containers-common, which skopeo and Podman bring with them. */
-const [TOOLS_DIRECTORY, TOOLS_PROFILE] = ['/usr/share/containers', 'seccomp.json']
+const TOOLS_DIRECTORY = '/usr/share/containers'
+const TOOLS_PROFILE = 'seccomp.json'
 
 export interface SeccompConfig {
   /** Path of the profile. */

@@ -209,7 +209,8 @@ function isHealthy(found: Found | undefined, { http }: HealthCheck): boolean {
 }
 
 function failureOf({ found, error, output = '' }: Attempt, { http }: HealthCheck): Failed {
-  const [status_code, exit_code] = [found?.http?.status_code, found?.command?.exit_code]
+  const status_code = found?.http?.status_code
+  const exit_code = found?.command?.exit_code
   const request = http === undefined ? '' : `GET ${http.path || '/'}: `
   const exit = exit_code === undefined ? error : `exited with ${exit_code}`
   const result = status_code === undefined ? exit : `status ${status_code}`

@@ -110,7 +110,8 @@ export async function makeTaskSandbox(
     await makeInSandbox(folders, path)
   }
   for (const path of persistent.map(linkOfVolume)) {
-    const [link, target] = [inside(own, path), inside(run, path)]
+    const link = inside(own, path)
+    const target = inside(run, path)
     await makeInSandbox({ disk, sandbox: own.sandbox, owner: ids }, posix.dirname(link))
     // The user may have no access to the directories above the work directory.
     await disk.symlink(hasImage ? target : posix.relative(posix.dirname(link), target), link)

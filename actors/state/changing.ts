@@ -22,7 +22,8 @@ export function recordOf(
   value: Uint8Array,
 ): Record {
   const snapshot = { type: 'SNAPSHOT', name, version, value } as const
-  const [variable, before] = [catalog.variables.get(name), catalog.values.get(name)]
+  const variable = catalog.variables.get(name)
+  const before = catalog.values.get(name)
   const { positions = [], bytes = 0 } = variable?.diffs ?? {}
   if (!variable || !before || positions.length >= DIFFS_MAX) return snapshot
   const splice = difference(before, value)

@@ -32,7 +32,8 @@ export class Request<Answer> {
    * can start afresh.
    */
   whenSettled(names: readonly string[], then: () => void, again = true): void {
-    const [state, cx] = [this.#state, this.#cx]
+    const state = this.#state
+    const cx = this.#cx
     const run = () => {
       const busy = names.find((name) => state.changing.has(name))
       if (busy !== undefined) state.changing.get(busy)?.push({ run, fail: this.fail })

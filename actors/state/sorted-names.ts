@@ -64,7 +64,8 @@ function placeIn(run: readonly string[], name: string): number {
 
 /** A binary search: the items that pass the test must come first. */
 function countWhile<T>(items: readonly T[], test: (item: T) => boolean): number {
-  let [low, high] = [0, items.length]
+  let low = 0
+  let high = items.length
   while (low < high) {
     const middle = (low + high) >>> 1
     if (test(items[middle]!)) low = middle + 1

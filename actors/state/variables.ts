@@ -43,7 +43,8 @@ export const NO_HINTS: Hints = { kindOf: () => 'ordinary', cached: [] }
 export function stateWith(options: StateOptions, room: Hints & Pick<StateArgs, 'disk'>): ChildSpec {
   const { node, log = 'log', id = 'state', follows = false, variablesMax = 500_000 } = options
   requirePurgeMs(options.purgeMs)
-  const [replica, writer] = [pid(log, node), pid(`${log}-writer`, node)]
+  const replica = pid(log, node)
+  const writer = pid(`${log}-writer`, node)
   const { purgeMs = PURGE_MS } = options
   const args: StateArgs = { replica, writer, follows, variablesMax, purgeMs, ...room }
   return child({ id, behaviour, args, restart: 'permanent', traced: false })

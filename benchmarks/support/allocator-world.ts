@@ -247,7 +247,8 @@ function watchTurns(): { stop(): Pick<Cycle, 'turnMsMax' | 'turnCpuMsMax'> } {
   let lastCpu = threadCpuMs()
   let running = true
   const note = () => {
-    const [now, cpu] = [performance.now(), threadCpuMs()]
+    const now = performance.now()
+    const cpu = threadCpuMs()
     turnMsMax = Math.max(turnMsMax, now - last)
     turnCpuMsMax = Math.max(turnCpuMsMax, cpu - lastCpu)
     last = now

@@ -33,7 +33,8 @@ export async function startEtcd(directory: string): Promise<EtcdCluster> {
   const url = (index: number) => `http://127.0.0.1:${ports[index]}`
   const peers = names.map((name, index) => `${name}=${url(names.length + index)}`).join(',')
   const members = names.map((name, index) => {
-    const [client, peer] = [url(index), url(names.length + index)]
+    const client = url(index)
+    const peer = url(names.length + index)
     return spawn(
       'etcd',
       [

@@ -73,7 +73,12 @@ async function runAll(
   launchers: ReadonlyMap<string, Launcher>,
   agents: readonly NewAgent[],
 ): Promise<Line> {
-  let [rounds, offers, launched, ms, cpuMs, cpus] = [0, 0, 0, 0, 0, 0]
+  let rounds = 0
+  let offers = 0
+  let launched = 0
+  let ms = 0
+  let cpuMs = 0
+  let cpus = 0
   const unfinished = new Set(launchers.values())
   const until = performance.now() + LIMIT_MS
   while (unfinished.size > 0 && performance.now() < until) {

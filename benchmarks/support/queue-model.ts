@@ -115,7 +115,8 @@ export class QueueModel {
     const started: Waiter[] = []
     const placer: Placer = {
       place: (waiter, _most, gate) => {
-        const [want, agentId] = [this.#wants.get(waiter) as Want, offered.get(waiter)]
+        const want = this.#wants.get(waiter) as Want
+        const agentId = offered.get(waiter)
         if (agentId === undefined || !gate.fitsQuotas(want)) return 'blocked'
         if ((gate.leftOn(want, agentId)?.cpus ?? want.size.cpus) < want.size.cpus) return 'blocked'
         gate.noteStart(want, agentId)

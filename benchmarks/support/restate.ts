@@ -27,12 +27,10 @@ export async function startRestate(project: string, directory: string) {
   if (Object.keys(networkInterfaces()).some((name) => name !== 'lo'))
     throw new Error('Restate may run only in a network namespace with nothing but loopback')
   const three = async () => [await freePort(0), await freePort(0), await freePort(0)]
-  const [fabric, admin, ports, handlerPort] = [
-    await three(),
-    await three(),
-    await three(),
-    await freePort(0),
-  ]
+  const fabric = await three()
+  const admin = await three()
+  const ports = await three()
+  const handlerPort = await freePort(0)
   const server = join(
     project,
     `node_modules/@restatedev/restate-server-linux-${process.arch}/bin/restate-server`,

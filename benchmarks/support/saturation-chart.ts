@@ -25,9 +25,11 @@ interface Axis {
   readonly place: (step: Step) => number
 }
 
-const [left, right] = [84, width - 44]
+const left = 84
+const right = width - 44
 const panelHeight = 160
-const [ratesTop, waitsTop] = [150, 375]
+const ratesTop = 150
+const waitsTop = 375
 
 const style = `
   .grid { stroke: #9198a1; opacity: 0.4 }

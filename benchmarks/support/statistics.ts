@@ -26,7 +26,8 @@ export async function inWindows(
 ): Promise<number[]> {
   const rates: number[] = []
   for (let window = 0; window <= count; window++) {
-    const [begin, at] = [counter(), performance.now()]
+    const begin = counter()
+    const at = performance.now()
     await pause(ms)
     const rate = ((counter() - begin) / (performance.now() - at)) * 1000
     if (window > 0) rates.push(rate)

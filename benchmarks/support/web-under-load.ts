@@ -122,7 +122,8 @@ const steps: Readonly<Record<string, (world: World) => Promise<void>>> = {
 
 async function start(bench: BenchCluster, instances: number): Promise<World> {
   const three = (name: string) => [1, 2, 3].map((index) => `${name}-${index}`)
-  const [masterNames, schedulerNames] = [three('master'), three('scheduler')]
+  const masterNames = three('master')
+  const schedulerNames = three('scheduler')
   const node = (
     name: string,
     module: string,

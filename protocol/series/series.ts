@@ -12,7 +12,8 @@ const DEPTH_MAX = 16
 const FIELDS_MAX = 1024
 /** MessagePack has the size of smaller lists and maps in their first byte. */
 const SMALL = 16
-const [COMMA, COLON] = [0x2c, 0x3a]
+const COMMA = 0x2c
+const COLON = 0x3a
 
 /** A field at one place of the documents. The items of a list share their fields. */
 interface Field {

@@ -123,13 +123,15 @@ export async function restoreState(
 }
 
 function* batchesOf(variables: Iterable<NamedValue>): Generator<NamedValue[]> {
-  let [batch, bytes] = [[] as NamedValue[], 0]
+  let batch = [] as NamedValue[]
+  let bytes = 0
   for (const variable of variables) {
     batch.push(variable)
     bytes += variable.name.length + variable.value.length
     if (bytes < BATCH_BYTES && batch.length < NAMES_MAX) continue
     yield batch
-    ;[batch, bytes] = [[], 0]
+    batch = []
+    bytes = 0
   }
   if (batch.length > 0) yield batch
 }

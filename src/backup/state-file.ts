@@ -67,7 +67,8 @@ export function* decodeState(descriptor: number, path: string): Generator<NamedV
   read(line.length)
   for (let left = Number(count); left > 0; left--) {
     const sizes = read(sizesBytes)
-    const [nameBytes, valueBytes] = [sizes.readUInt16BE(), sizes.readUInt32BE(2)]
+    const nameBytes = sizes.readUInt16BE()
+    const valueBytes = sizes.readUInt32BE(2)
     if (valueBytes > VALUE_BYTES_MAX) throw invalid('is damaged')
     const both = read(nameBytes + valueBytes)
     yield { name: both.toString('utf8', 0, nameBytes), value: both.subarray(nameBytes) }

@@ -76,7 +76,9 @@ export function keepPutting(
 ): Load & { stop(): Promise<unknown> } {
   const letters = randomBytes(2 ** 20).toString('base64')
   const latenciesMs: number[] = []
-  let [asked, answered, isStopped] = [0, 0, false]
+  let asked = 0
+  let answered = 0
+  let isStopped = false
   const work = async () => {
     while (!isStopped) {
       const number = asked++

@@ -65,10 +65,12 @@ async function watch(
   durationMs: number,
   onTick: () => void,
 ): Promise<number[]> {
-  const [beginMs, first] = [performance.now(), count()]
+  const beginMs = performance.now()
+  const first = count()
   const rates: number[] = []
   for (let window = 1; window <= windows; window++) {
-    const [fromMs, from] = [performance.now(), count()]
+    const fromMs = performance.now()
+    const from = count()
     const endMs = beginMs + (window * durationMs) / windows
     do {
       await sleep(Math.max(1, Math.min(tickMs, endMs - performance.now())), undefined, { signal })
@@ -113,7 +115,8 @@ export async function warmUpUntilSteady(
   await reach(testbed, 'starting the load', load.count, least)
   const rates: number[] = []
   while (!isSteady(rates) && rates.length < warmUpWindowsMax) {
-    const [fromMs, from] = [performance.now(), load.count()]
+    const fromMs = performance.now()
+    const from = load.count()
     const step = `warming up until the rate is steady (${rates.length + 1})`
     await watch(testbed, step, load, windowMs, () => load.latenciesMs?.splice(0))
     rates.push((load.count() - from) / (performance.now() - fromMs))
@@ -134,13 +137,15 @@ export async function measure(
   }
   const before = await timesOf(testbed, part)
   latenciesMs?.splice(0)
-  const [beginMs, first] = [performance.now(), load.count()]
+  const beginMs = performance.now()
+  const first = load.count()
   const rates = await watch(testbed, step, load, durationMs, record)
   // A short time may pass without any, if an allocation cycle takes longer.
   await reach(testbed, step, () => load.count() - first, 1)
   if (latenciesMs) await reach(testbed, step, () => histogram.count + latenciesMs.length, 1)
   record()
-  const [count, seconds] = [load.count() - first, (performance.now() - beginMs) / 1000]
+  const count = load.count() - first
+  const seconds = (performance.now() - beginMs) / 1000
   const spent = spentBetween(before, await timesOf(testbed, part), seconds, count)
   // If all windows were empty, the count came after them.
   const fastest = Math.max(...rates, count / seconds)

@@ -109,7 +109,8 @@ export async function reach(
   count: () => number,
   target: number,
 ): Promise<void> {
-  let [last, sinceMs] = [count(), performance.now()]
+  let last = count()
+  let sinceMs = performance.now()
   while (count() < target) {
     const detail = `${figure(count())} of ${figure(target)}`
     progress(step, target > 1 ? detail : '')

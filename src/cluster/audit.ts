@@ -50,7 +50,8 @@ async function readPage({ request, subjects }: ClusterClient, get_audit: AuditQu
 
 /** The records of what this process has just done. */
 export function reportedRecords(entries: readonly AuditEntry[]): AuditRecord[] {
-  const [time_ms, id] = [Date.now(), crypto.randomUUID()]
+  const time_ms = Date.now()
+  const id = crypto.randomUUID()
   return entries.map((entry, index) => ({
     time_ms,
     id: `${id}/${String(index).padStart(6, '0')}`,

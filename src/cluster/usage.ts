@@ -51,7 +51,8 @@ function usageOf(
   before: ContainerState | undefined,
 ): ContainerUsage {
   const seconds = (now?.timestamp ?? 0) - (before?.resource_statistics?.timestamp ?? 0)
-  const [used, had] = [secondsOf(now), secondsOf(before?.resource_statistics)]
+  const used = secondsOf(now)
+  const had = secondsOf(before?.resource_statistics)
   return {
     agentId,
     frameworkId: framework_id?.value ?? '',

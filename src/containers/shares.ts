@@ -93,11 +93,13 @@ export class Shares {
   /** The teams by their tags, and the number of teams for each entry that has any. */
   async #read(entries: readonly Entry[]) {
     const byName = new Map(entries.map((entry) => [entry.name, entry]))
-    const [holders, users] = [new Map<string, Holder>(), new Map<Entry, number>()]
+    const holders = new Map<string, Holder>()
+    const users = new Map<Entry, number>()
     const isThere = (await this.#disk.stat(this.#folder)) !== undefined
     for (const each of isThere ? await this.#disk.list(this.#folder) : []) {
       const [name = '', tag = ''] = each.split('.')
-      const [entry, file] = [byName.get(name), join(this.#folder, each)]
+      const entry = byName.get(name)
+      const file = join(this.#folder, each)
       const found = entry && (await this.#disk.stat(file))
       if (entry === undefined || found === undefined) continue
       const holder = holders.get(tag) ?? { bytes: 0, removable: [] }

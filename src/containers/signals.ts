@@ -2,7 +2,8 @@
 import { constants } from 'node:os'
 
 /** The real-time signals of Linux, as its C library numbers them. */
-const [realtimeMin, realtimeMax] = [34, 64]
+const realtimeMin = 34
+const realtimeMax = 64
 
 /** The number of `SIGQUIT`, `quit`, `3` or `SIGRTMIN+3`; undefined if it is not a signal. */
 export function signalNumber(text: string): number | undefined {

@@ -446,7 +446,8 @@ export class Driver {
   }
 
   #checkSize(call: Call): void {
-    const [size, limit] = [this.#encode(call).length, this.#cx.maxPayload]
+    const size = this.#encode(call).length
+    const limit = this.#cx.maxPayload
     if (size > limit) throw new RangeError(`the call has ${excessText(size, limit)}`)
   }
 

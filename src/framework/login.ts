@@ -33,7 +33,8 @@ export async function underLogin(
   }
   const env = ports.host.env()
   const framework = inTask(options.framework, env)
-  const [own, allowed] = [framework.id?.value, env[frameworkVariables.id]]
+  const own = framework.id?.value
+  const allowed = env[frameworkVariables.id]
   // The broker would drop its calls without a word, which looks like a missing master.
   if (own && allowed && own !== allowed && taskOfPrincipal(login?.name)) {
     const message = `the login is only for the framework ${allowed}, not for ${own}: leave out framework.id. The login's id stays the same after a restart`
@@ -51,7 +52,8 @@ function inTask(
   framework: SchedulerOptions['framework'],
   env: Readonly<Record<string, string | undefined>>,
 ): SchedulerOptions['framework'] {
-  const [role, owner] = [env[frameworkVariables.role], env[frameworkVariables.owner]]
+  const role = env[frameworkVariables.role]
+  const owner = env[frameworkVariables.owner]
   const hasRole = framework.role !== undefined || framework.roles !== undefined
   const own = !role || hasRole ? {} : isMultiRole(framework) ? { roles: [role] } : { role }
   if (!owner) return { ...framework, ...own }

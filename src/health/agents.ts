@@ -99,7 +99,8 @@ function* about(
   const nameOf = ({ hostname, id }: AgentHealth) => hostname || id
   const [first] = agents
   if (first === undefined) return
-  const [name, names] = [nameOf(first), listed(agents.map(nameOf).filter(Boolean))]
+  const name = nameOf(first)
+  const names = listed(agents.map(nameOf).filter(Boolean))
   if (agents.length === 1) {
     const who = name ? `the agent ${name}` : 'an agent'
     yield problem(code, name, `${who} ${one(first)}`, next(first))

@@ -36,7 +36,8 @@ export function* checkProblems(failures: readonly Failure[]): Generator<Problem>
   const hostsOf = (all: readonly Failure[]) => listed(all.map(({ host }) => host))
   const subjectOf = ([first, ...more]: readonly Failure[]) =>
     more.length > 0 ? undefined : first?.host
-  const [bridges, proxies] = [Object.keys(bridgeAdvice).flatMap(of), of('proxy')]
+  const bridges = Object.keys(bridgeAdvice).flatMap(of)
+  const proxies = of('proxy')
   const names = of('names').filter(({ host }) => !bridges.some((each) => each.host === host))
   if (bridges[0] !== undefined)
     yield problem(

@@ -43,7 +43,8 @@ export function* diskProblems(
     const disks = own
       .flatMap(({ disk }) => disk ?? [])
       .sort((a, b) => a.path.length - b.path.length)
-    const [full, low] = [disks.find(isFull), disks.find(isNearlyFull)]
+    const full = disks.find(isFull)
+    const low = disks.find(isNearlyFull)
     const agent = known?.agents.find(
       ({ hostname, full_disk }) =>
         hostname?.split('.')[0] === host && full && full_disk?.total === full.total,

@@ -261,7 +261,8 @@ class Collection {
 
   /** A package that leaves the bundle must also have the files that the bundle imports. */
   async #withImportsOfShared(need: Need): Promise<Need> {
-    const [files, links] = [[...need.files], [...need.links]]
+    const files = [...need.files]
+    const links = [...need.links]
     for (const { name, importer } of need.shared ?? []) {
       const specifiers = [...this.#program.running.values()].flatMap(({ imports }) => [...imports])
       const loads = [...new Set(specifiers.filter((each) => packageName(each) === name))].flatMap(

@@ -54,7 +54,8 @@ export async function needsOfPackage(
   let loadsByName = false
   let doubt: string | undefined
   for (const [file, text] of texts) {
-    const [mayUseDisk, mayCompute] = [MAY_USE_DISK.test(text), MAY_COMPUTE_LOAD.test(text)]
+    const mayUseDisk = MAY_USE_DISK.test(text)
+    const mayCompute = MAY_COMPUTE_LOAD.test(text)
     if (!mayUseDisk && !mayCompute) continue
     const facts = await readFacts(file)
     loadsByName ||= mayCompute && facts.computed.has('variable')

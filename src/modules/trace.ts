@@ -34,7 +34,8 @@ export interface Trace {
 
 /** All that Node reads from packages if `importer` loads these modules. */
 export async function traceLoads(importer: string, loads: readonly Load[]): Promise<Trace> {
-  const [links, addons] = [[] as Link[], new Set<string>()]
+  const links = [] as Link[]
+  const addons = new Set<string>()
   // The tracer gets a file beside the importer that has nothing but these imports.
   const start = join(dirname(importer), `${basename(importer)}.loads.mjs`)
   const { fileList } = await runTracer(start, {

@@ -55,7 +55,8 @@ export async function serveDns(options: DnsOptions): Promise<DnsServer> {
   async function forward(data: Buffer, client: string, exchange: Exchange) {
     const listed = options.upstreams(client)
     const key = JSON.stringify(listed)
-    const [last, askedMs] = [preferred.get(key), now()]
+    const last = preferred.get(key)
+    const askedMs = now()
     const isPreferred = ({ host, port }: Upstream) =>
       Number(host === last?.host && port === last.port && askedMs < last.untilMs)
     const upstreams = listed.toSorted((a, b) => isPreferred(b) - isPreferred(a))

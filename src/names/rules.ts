@@ -155,7 +155,8 @@ export function changedRules(table: string, before: Translations, after: Transla
   elements('delete', 'balanced', obsolete)
   for (const key of obsolete) lines.push(`delete chain ip ${table} ${chainOf(key)}`)
   for (const key of balanced(after)) {
-    const [chain, translation] = [`ip ${table} ${chainOf(key)}`, after.get(key)]
+    const chain = `ip ${table} ${chainOf(key)}`
+    const translation = after.get(key)
     lines.push(`${sizeIn(before, key) > 1 ? 'flush' : 'add'} chain ${chain}`)
     const rule = `meta l4proto ${translation?.protocol} dnat ip to ${targetOf(translation)}`
     lines.push(`add rule ${chain} ${rule}`)

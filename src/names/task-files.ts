@@ -46,7 +46,8 @@ export async function writeTaskFiles(
   if (names.length === 0) return
   const resolver = await resolverAddress(directory, ports)
   for (const name of names) {
-    const [path, text] = [`${configs}/${name}`, await contentOf(name, resolver, ports)]
+    const path = `${configs}/${name}`
+    const text = await contentOf(name, resolver, ports)
     const data = new TextEncoder().encode(text)
     if ((await disk.stat(path)) === undefined) {
       await disk.makeDirectory(configs)

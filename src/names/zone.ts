@@ -72,7 +72,8 @@ export class Zone {
         this.#served.add(service)
     const shared = new Set<Placed[]>()
     const add = (name: string, entry: Placed, isAlias: boolean) => {
-      const [short, domain] = [name.toLowerCase(), serviceDomain(entry.service)]
+      const short = name.toLowerCase()
+      const domain = serviceDomain(entry.service)
       const places = [
         [this.#entries, `${short}.${domain}`],
         [this.#inRoles, `${homeDomain(domain, default_roles)} ${short}`],
@@ -205,7 +206,8 @@ function inTurn(found: readonly Found[], id = 0): Found[] {
 
 /** As many as a message holds. It repeats the name in each. */
 function fitting(answers: Answer[], name: string): Answer[] {
-  const [question, record] = [12 + name.length + 6, name.length + 16]
+  const question = 12 + name.length + 6
+  const record = name.length + 16
   return answers.slice(0, Math.max(1, Math.floor((MESSAGE_BYTES_MAX - question) / record)))
 }
 

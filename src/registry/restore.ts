@@ -61,7 +61,8 @@ export function restore(contents: Contents, saved: Contents): Change[] {
  * present rules stay if it has none. The new masters' file is newer than the lost masters' file.
  */
 function restorePolicy(contents: Contents, saved: Contents): Change[] {
-  const [present, former] = [contents.acls.get(aclsId), saved.acls.get(aclsId)]
+  const present = contents.acls.get(aclsId)
+  const former = saved.acls.get(aclsId)
   const isKept =
     former === undefined || (former.file_of !== undefined && present?.file_of !== undefined)
   const others = [...contents.members.keys()].map((name) => [name, []] as const)

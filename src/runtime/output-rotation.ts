@@ -64,6 +64,7 @@ export function formatRotation({ start, end, isPending }: Rotation): string {
 /** The task can write anything there. */
 export function parseRotation(text: string): Rotation {
   const [, first, last, pending] = /^(\d{1,15}) (\d{1,15})( pending)?\n$/.exec(text) ?? []
-  const [start, end] = [Number(first), Number(last)]
+  const start = Number(first)
+  const end = Number(last)
   return start <= end ? { start, end, isPending: pending !== undefined } : notRotated
 }

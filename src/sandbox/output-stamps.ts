@@ -51,7 +51,9 @@ export class OutputStamps {
       stamps.push(stamp)
     }
     if (stamps.length === 0) return undefined
-    let [at, current, text] = [offset, 0, '']
+    let at = offset
+    let current = 0
+    let text = ''
     for (const line of Buffer.from(data)
       .toString('latin1')
       .split(/(?<=\n)/)) {
@@ -69,7 +71,8 @@ export class OutputStamps {
     if (counts[1] === undefined) return
     for (const [which, path] of this.#paths.entries()) {
       const count = counts[which] ?? 0
-      let [low, high] = [0, count]
+      let low = 0
+      let high = count
       // A follower needs the end, so that is tried first.
       for (let middle = high - pageSize; high - low > pageSize; middle = (low + high) >> 1) {
         const [stamp] = await this.#read(path, middle, 1)

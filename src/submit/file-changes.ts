@@ -83,11 +83,13 @@ async function fileChanges(
     if (!entries.ok) return new Map([['', { address: source, substitute }]])
     return new Map(entries.value.map(({ path, ...entry }) => [path, { ...entry, substitute }]))
   }
-  const [before, after] = [filesIn(documents.before), filesIn(documents.after)]
+  const before = filesIn(documents.before)
+  const after = filesIn(documents.after)
   const changes: FileChange[] = []
   for (const key of keysOf(before, after)) {
     if (isDeepStrictEqual(before.get(key), after.get(key))) continue
-    const [old, next] = [await expand(before.get(key)), await expand(after.get(key))]
+    const old = await expand(before.get(key))
+    const next = await expand(after.get(key))
     const path = JSON.parse(key) as string[]
     for (const below of keysOf(old, next)) {
       const change = changeOf(old.get(below), next.get(below))
@@ -134,7 +136,8 @@ async function download(client: ClusterClient, name: string, address: string): P
 }
 
 function changeOf(old: Entry | undefined, next: Entry | undefined) {
-  const [before, after] = [old && describe(old), next && describe(next)]
+  const before = old && describe(old)
+  const after = next && describe(next)
   const isSameData = Buffer.compare(old?.data ?? Buffer.of(), next?.data ?? Buffer.of()) === 0
   if (before === after && isSameData) return undefined
   const lines = old && next && !isSameData ? changedLines(old.data, next.data) : []

@@ -95,7 +95,8 @@ async function lookUp(
   caution: Caution<{ readonly id: string }> | 'exact' | undefined,
 ): Promise<string> {
   const given = withoutKind(kind, typed, names)
-  const [named, own] = [roleOfName(given), namespaceOf(roleOf(client), namespaces)]
+  const named = roleOfName(given)
+  const own = namespaceOf(roleOf(client), namespaces)
   const hasNames = (role: string | undefined) => names.some((name) => roleOfName(name) === role)
   const whole = named === undefined ? own : namespaceOf(named, namespaces)
   const below = own && named && `${own}/${named}`

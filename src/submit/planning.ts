@@ -182,7 +182,8 @@ export function renderFieldChanges(changes: readonly FieldChange[]): string {
   return changes
     .map((change) => {
       const field = change.path.map(tomlKey).join('.')
-      const [before, after] = [text(change.old), text(change.new)]
+      const before = text(change.old)
+      const after = text(change.new)
       const effect = change.restarts ? '  (restarts instances)' : ''
       if (change.lines !== undefined) return renderFileChange(change, effect)
       return before.length + after.length <= inlineMax

@@ -161,7 +161,8 @@ export async function servicesToWipe(
 async function ownStorageOf(client: ClusterClient, names: Removal, terminal: Terminal) {
   if (names.storage.length === 0) return []
   const { all, fullName } = await readNamedStorage(client)
-  const [services, jobs] = [names.services.map(fullName), names.jobs.map(fullName)]
+  const services = names.services.map(fullName)
+  const jobs = names.jobs.map(fullName)
   const created = names.storage.map(fullName)
   return all.filter((storage) => {
     if (storage.external || !created.includes(storage.name)) return false

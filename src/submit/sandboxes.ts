@@ -20,7 +20,8 @@ const knownFrameworks = new WeakMap<ClusterClient, Promise<readonly string[]>>()
 
 /** @throws CommandError NOT_FOUND with the reason */
 export async function findSandbox(client: ClusterClient, task: RecordedTask): Promise<Sandbox> {
-  const [task_id, hostname] = [idOf(task), task.hostname]
+  const task_id = idOf(task)
+  const hostname = task.hostname
   const sandbox = await lookForSandbox(client, task).catch(async (error) => {
     const isSilent = ['NO_RESPONDERS', 'TIMEOUT'].includes(codeOf(error))
     if (isSilent && (await hasOtherAgent(client, task).catch(() => false)))

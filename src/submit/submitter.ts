@@ -105,7 +105,8 @@ function inheritedPairs(
  */
 export function directoryOf(path: string, { PWD = '' }: Variables): string {
   if (isAbsolute(path)) return path
-  const [logical, physical] = [resolve(PWD, path), resolve(path)]
+  const logical = resolve(PWD, path)
+  const physical = resolve(path)
   const [one, other] = [logical, physical].map(identityOf)
   return one !== undefined && one === other ? logical : physical
 }

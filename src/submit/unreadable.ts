@@ -19,7 +19,8 @@ export async function countUnreadable(reach: Reach, untilMs: number): Promise<Un
   for (; ; await sleep(PAUSE_MS)) {
     const types = await hostedTypes(reach, untilMs)
     const found = new Map<string, Set<string>>()
-    let [isChecking, isCut] = [false, false]
+    let isChecking = false
+    let isCut = false
     for (const node of new Set(types.flatMap(({ nodes }) => nodes)))
       for (let offset = 0, more = true; more;) {
         const page = await reach.ask(pid('entities', node), ListStuck, { offset })

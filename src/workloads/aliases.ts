@@ -16,7 +16,8 @@ export const tooManyAliases = `aliases stand for more than ${EXPANDED_BYTES_MAX 
 export function linkAliases(document: Document, yaml: typeof import('yaml')): Alias | undefined {
   const anchors = new Map<string, Node>()
   const sizes = new Map<Node, number>()
-  let [expanded, excess] = [0, undefined as Alias | undefined]
+  let expanded = 0
+  let excess = undefined as Alias | undefined
   const sizeOf = (node: unknown): number => {
     if (yaml.isPair(node)) return sizeOf(node.key) + sizeOf(node.value)
     if (yaml.isAlias(node)) {

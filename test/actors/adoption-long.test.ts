@@ -174,7 +174,8 @@ test('an interrupted restore holds the scheduler until it is repeated', slow, as
   const { w, save, prepare, bootScheduler, report, ids } = await start()
   await w.apply(service('web'))
   await w.reaches('web', 'running')
-  const [saved, before] = [await save(), await ids()]
+  const saved = await save()
+  const before = await ids()
   await w.crash('s1')
   await bootScheduler()
   await w.world.advance(20_000)

@@ -76,7 +76,7 @@ test('it survives the agent, but not the host', async () => {
 test('one inside the container of a task ends with that, at any depth', async () => {
   const { lab, call, launch } = await start()
   await lab.run([commandTask('t', 'sleep infinity; t')])
-  const [parent = ''] = [lab.master.lastStatus('t')?.container_status?.container_id?.value]
+  const parent = lab.master.lastStatus('t')?.container_status?.container_id?.value ?? ''
   await launch(id(parent, 'in'), 'sleep infinity; in')
   await launch(id(parent, 'in', 'deep'), 'sleep infinity; deep')
   assert.is(lab.alive.length, 3)

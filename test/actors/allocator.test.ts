@@ -309,7 +309,8 @@ test('with many frameworks, the shares of several slices go to the master togeth
     await base.advance(100)
     return master.take('ALLOCATION').map(({ body }) => body.shares.length)
   }
-  const [alone, many] = [await sizesWith(1), await sizesWith(10)]
+  const alone = await sizesWith(1)
+  const many = await sizesWith(10)
   for (const sizes of [alone, many])
     assert.is(
       sizes.reduce((sum, size) => sum + size),

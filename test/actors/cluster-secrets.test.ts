@@ -225,7 +225,8 @@ test('a new key keeps all values, also former ones, and replaces the old key eve
   await w.reaches('web', 'canary')
   const [leader = ''] = w.leaders()
   const [late = '', other = ''] = ['s1', 's2', 's3'].filter((name) => name !== leader)
-  const [before, tasks] = [await keysOf(late), w.running()]
+  const before = await keysOf(late)
+  const tasks = w.running()
   await w.crash(late)
 
   assert.equal(await replaceKey('one'), { done: true, silent: [late], locked: [] })

@@ -101,9 +101,11 @@ test('offers are right with a cache that is too small, and in events that must b
 
 test("a range declines only the framework's own offers from this master", async () => {
   const m = await masterWorld()
-  const [own, other] = [await m.framework({ role: 'a' }), await m.framework({ role: 'b' })]
+  const own = await m.framework({ role: 'a' })
+  const other = await m.framework({ role: 'b' })
   for (const name of ['one', 'two']) await m.agent(name)
-  const [{ id }, kept] = [await own.offer(), await other.offer()]
+  const { id } = await own.offer()
+  const kept = await other.offer()
   await other.call('SUPPRESS')
   const decline = (id_prefix: string, count = 1000) =>
     own.call('DECLINE', { decline: { offer_ranges: [{ id_prefix, first: 0, count }] } })

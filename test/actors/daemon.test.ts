@@ -121,7 +121,8 @@ test('the master restarts once, when the time for agents to fetch new keys is ov
 test('an agent saves new servers although its settings are invalid, and updates those later', () =>
   onServer({}, async (_, operator) => {
     const { world } = operator
-    const [agent, second] = [new Computer(world), new Computer(world)]
+    const agent = new Computer(world)
+    const second = new Computer(world)
     await operator.join(agent, await operator.joinLine('agent'))
     await operator.awaitUp(agent)
     const setConfig = (text: string) =>
@@ -153,7 +154,8 @@ test('a restore that finds a live server goes on only with --yes or a typed answ
   onServer({}, async (server, { world }) => {
     const saved = parseShared(server.log!.text)
     const restore = async (yes: boolean, answer?: string) => {
-      const [spare, said] = [new Computer(world), [] as string[]]
+      const spare = new Computer(world)
+      const said = [] as string[]
       const ask = async (question: string) => {
         said.push(question)
         return answer

@@ -107,7 +107,8 @@ async function runOnce(seed: number): Promise<string> {
     }),
   )
 
-  const [fault, host] = [faults[seed % faults.length], pick(hosts)]
+  const fault = faults[seed % faults.length]
+  const host = pick(hosts)
   const { disk } = w.world.ports(host)
   const rename = disk.rename
   let renames = fault === 'rename' ? 1 + below(8) : -1

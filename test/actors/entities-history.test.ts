@@ -72,7 +72,8 @@ async function shop(options = {}, worldOptions = {}) {
     { label: 'till', history: 10, historyBodies: true },
   )
   const e = await entityWorld([Order, Till], worldOptions)
-  const [order, till] = [e.get('o'), e.handles[1].get('main')]
+  const order = e.get('o')
+  const till = e.handles[1].get('main')
   await e.outcome(till.create())
   await e.outcome(order.create({ email: EMAIL }))
   const history = (handle = order, given = {}) => e.outcome(handle.history(given))

@@ -228,7 +228,8 @@ for (const limits of [{}, { runningMax: 5 }])
     await e.w.advance(250_000)
     assert.is(starts.length, 9)
     for (const [index, atMs] of starts.slice(1).entries()) {
-      const [pauseMs, longestMs] = [atMs - starts[index], 1_000 * 2 ** index]
+      const pauseMs = atMs - starts[index]
+      const longestMs = 1_000 * 2 ** index
       assert.ok(pauseMs >= longestMs / 2 && pauseMs <= longestMs + 2_100, `${index}: ${pauseMs}`)
     }
     await e.w.run(e.repairs.retry(await e.stuck()))

@@ -329,7 +329,8 @@ test('invokes that cannot be told apart stop the entity, and those with ids can'
       },
     })
   const child = (id: string) => ({ src: createMachine({ id, invoke: { src: pending() } }) })
-  const [inline, named] = [{ src: pending() }, { src: 'call' }]
+  const inline = { src: pending() }
+  const named = { src: 'call' }
   for (const twins of [[inline, inline], [named, named], [{ src: machineOf(inline, inline) }]])
     assert.throws(() => order(machineOf(...twins)), /give each invoke of the state .*busy an id/)
   for (const [before, after, expected] of [

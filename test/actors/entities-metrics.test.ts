@@ -34,7 +34,8 @@ async function wallet(names: string[]) {
       const probe = await w.probe(nodes.get(name), `reader-${++probes}`)
       const text = await w.run((await probe.turn(entityMetrics))())
       for (const [, key, value] of text.matchAll(/^meseta_(\S+) (\S+)$/gm)) {
-        const [known, own] = [totals[key] ?? 0, Number(value)]
+        const known = totals[key] ?? 0
+        const own = Number(value)
         totals[key] = key.includes('_age_') ? Math.max(known, own) : known + own
       }
     }

@@ -83,7 +83,8 @@ test('a burst that a node can answer in time is not overtaken by later requests'
 
 test('a node that stays behind answers at its full rate, and forgets the requests that time out', async () => {
   const e = await slowWorld()
-  let [asked, answered] = [0, 0]
+  let asked = 0
+  let answered = 0
   for (let round = 0; round < 100; round++) {
     for (const _ of Array(30))
       e.get(`${asked++}`)

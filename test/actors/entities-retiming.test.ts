@@ -10,7 +10,8 @@ import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('the timers of idle entities in updates')
-const [MINUTE, HOUR] = [60_000, 3_600_000]
+const MINUTE = 60_000
+const HOUR = 3_600_000
 const ids = ['x', 'y', 'z']
 
 function cart(version: number, hours?: number) {

@@ -31,7 +31,8 @@ function accountType(options = {}) {
 }
 
 async function bank(options = {}, worldOptions = {}) {
-  const [Account, Other] = [accountType(options), accountType({ label: 'other' })]
+  const Account = accountType(options)
+  const Other = accountType({ label: 'other' })
   const pay = ({ self, event: { to, credits, isOther, text } }) => {
     for (const number of credits)
       entityRef(self, isOther ? Other : Account, to).send({ type: 'CREDIT', number, text })

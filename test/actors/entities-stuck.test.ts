@@ -290,7 +290,8 @@ test('without its answers, a key still takes effect once, and repeats a refusal'
 /** A node whose next process learns that it ended in the turn that last called `die`. */
 async function mortalWorld() {
   const e = await entityWorld([table()])
-  let [running, previous] = ['', undefined]
+  let running = ''
+  let previous: string | undefined
   e.w.ports('a').openCrashNote = () => {
     const during = (text, run) => {
       running = text

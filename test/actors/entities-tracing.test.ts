@@ -279,7 +279,8 @@ test('the context counts toward no limit', async () => {
   /** The largest state from which the entity still takes a message that makes it grow. */
   const largest = async (tracing: boolean) => {
     const { w, ask, get } = await entityWorld([Box], { tracing })
-    let [fits, tooMuch] = [2 ** 20 - 256, 2 ** 20]
+    let fits = 2 ** 20 - 256
+    let tooMuch = 2 ** 20
     while (tooMuch - fits > 1) {
       const bytes = (fits + tooMuch) / 2
       await ask(`${bytes}`, Fill, { bytes })

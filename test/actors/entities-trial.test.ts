@@ -212,7 +212,8 @@ for (const version of [1, 2])
         if ((await e.w.run(handle.get(`${id}`).inspect())).node === 'c') found.push(`${id}`)
       return found
     }
-    const [accountIds, probeIds] = [await shareOf(e.handles[0], 24), await shareOf(e.handles[1], 7)]
+    const accountIds = await shareOf(e.handles[0], 24)
+    const probeIds = await shareOf(e.handles[1], 7)
     const [Account, Probe] = checkedTypes(entity, true, version)
     e.w.ports('c').host.env = () => ({ MESOS_SANDBOX: '/', [ON_TRIAL]: '1' })
     await e.restart('c', [Account, Probe])

@@ -95,7 +95,8 @@ test('each promise has its input, its attempts, its last error and its next atte
   )
   assert.ok(charge.failures >= 4 && charge.next_ms > (await e.probe.turn((cx) => cx.now())))
   assert.equal([limited.status, limited.failures, limited.next_ms], ['given-up', 2, undefined])
-  const [first, second] = [await promisesOf('hanging', false), await promisesOf('behind', false)]
+  const first = await promisesOf('hanging', false)
+  const second = await promisesOf('behind', false)
   assert.equal(
     [first.limited.status, second.limited.status, second.charge.status, second.charge.failures],
     ['running', 'queued', 'running', 0],
@@ -230,7 +231,8 @@ test('a search that runs out of time or room says that it is incomplete', async 
   const e = await wallet(['a'])
   await e.outcome(e.get('t').create({ to: Array(600).fill('closed') }))
   await e.w.advance(3_000)
-  const [hurried, patient] = [await e.find('t', 0), await e.find('t')]
+  const hurried = await e.find('t', 0)
+  const patient = await e.find('t')
   assert.equal(hurried.gaps, ['there was only time to search the first 500 given-up messages'])
   assert.equal([patient.sent.length, patient.gaps], [600, []])
   await e.w.stop()

@@ -15,7 +15,8 @@ const names = subjects('meseta')
 function task(id: string, state: TaskState, timestamp = 1): Task {
   const task_id = { value: id }
   const statuses = [{ task_id, state, timestamp }]
-  const [framework_id, agent_id] = [{ value: 'F' }, { value: 'A' }]
+  const framework_id = { value: 'F' }
+  const agent_id = { value: 'A' }
   return { name: id, task_id, framework_id, agent_id, state, statuses }
 }
 
@@ -31,7 +32,8 @@ interface Master {
 async function scene() {
   const w = world()
   const node = await w.start('n', { children: [] })
-  const [owner, others] = [await w.probe(node, 'owner'), await w.probe(node, 'others')]
+  const owner = await w.probe(node, 'owner')
+  const others = await w.probe(node, 'others')
   const last_event = { epoch: 1, sequence: 0 }
   const master: Master = { tasks: [], refusal: undefined, readings: 0, last_event }
   await others.turn((cx) =>

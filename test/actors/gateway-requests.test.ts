@@ -101,7 +101,8 @@ test('HEAD has the status and headers of GET, but no body', async () => {
   const s = await scene()
   const statuses = { '/ping': 200, '/ui/live': 200, '/containers': 404, '/uix': 404 }
   for (const [path, status] of Object.entries(statuses)) {
-    const [head, get] = [await s.ask('HEAD', path), await s.ask('GET', path)]
+    const head = await s.ask('HEAD', path)
+    const get = await s.ask('GET', path)
     assert.equal([head.status, get.status], [status, status], path)
     assert.equal([...head.headers], [...get.headers], path)
     assert.is(head.body, null)

@@ -53,7 +53,10 @@ test('members and watchers see all members, oldest first, and no other group', a
 })
 
 test('a member leaves when it says so, when it ends, and when its node is killed', async () => {
-  const [a, b, c, d] = [await member('a'), await member('b'), await member('c'), await member('d')]
+  const a = await member('a')
+  const b = await member('b')
+  const c = await member('c')
+  const d = await member('d')
   await b.probe.turn((cx) => cx.stop(b.speaker))
   await w.until(() => seenBy(a) === 'a,c,d')
   await w.run(c.node.stop())
@@ -69,7 +72,8 @@ test('a member leaves when it says so, when it ends, and when its node is killed
 })
 
 test('the sides of a partition lose each other, and meet again', async () => {
-  const [a, b] = [await member('a'), await member('b')]
+  const a = await member('a')
+  const b = await member('b')
   const cut = w.broker.isolate('b')
   await w.until(() => seenBy(a) === 'a' && seenBy(b) === 'b')
   cut.remove()
@@ -89,7 +93,9 @@ test('a singleton runs on the oldest node, and stays there when an earlier one r
     await w.advance(10)
     return node
   }
-  const [a, b, c] = [await start('a'), await start('b'), await start('c')]
+  const a = await start('a')
+  const b = await start('b')
+  const c = await start('c')
   await w.advance(10_000)
   assert.is(running([a, b, c]), 'a')
   await w.crash(a)
@@ -110,7 +116,8 @@ test('a node that reconnects starts no second singleton, and an orderly end hand
   const init = (_, cx) => starts.push(cx.node)
   const behaviour = table({ label: 'clerk', messages: [], init, handlers: {} })
   const children = [singleton(child({ id: 'clerk', behaviour, args: undefined }))]
-  const [a, b] = [await w.start('a', { children }), await w.start('b', { children })]
+  const a = await w.start('a', { children })
+  const b = await w.start('b', { children })
   const probe = await w.probe(b)
   await probe.turn((cx) => watchGroup(cx, 'singleton//clerk'))
   await w.advance(10_000)

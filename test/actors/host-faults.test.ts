@@ -22,7 +22,8 @@ test('an agent gains attributes and resources by a restart, and keeps its id and
   const place = { on: { ssd: 'yes' } }
   await w.apply({ service: { next: { command: 'sleep infinity', cpus: 2, place } } })
   await w.world.advance(30_000)
-  const [[before], [task]] = [await agentsOf(w), await w.instances('old')]
+  const [before] = await agentsOf(w)
+  const [task] = await w.instances('old')
 
   await w.crash('a1')
   options.resources = 'cpus:3;mem:512;disk:100;licences:2'

@@ -111,7 +111,8 @@ test('a run that follows an id waits for that run, and for no other of its name'
 test('such a run ends if the other is removed, and cannot wait for that of another role', async () => {
   const { w, call, submit, ended } = await team()
   const never = { command: 'true', cpus: 100 }
-  const [own, foreign] = [await submit('ann', 'fit', never), await submit(undefined, 'fit', never)]
+  const own = await submit('ann', 'fit', never)
+  const foreign = await submit(undefined, 'fit', never)
   await submit('ann', 'plot', { command: 'true' }, { after: [{ id: own.id, on: 'end' }] })
   await call('ann', 'REMOVE_JOB', { name: 'fit' })
   assert.match((await ended('plot', 'ann')).reason, 'which no longer exists')

@@ -43,7 +43,8 @@ async function startUpdated(kind: Kind, count = 1) {
   const saved = await save()
   await apply('17')
   await w.reaches('db', 'running')
-  const [running, instances] = [await ids(), await w.instances('db')]
+  const running = await ids()
+  const instances = await w.instances('db')
   await restore(saved, async () => {
     for (const agent of ['a1', 'a2']) await w.crash(agent)
   })

@@ -526,7 +526,9 @@ test('a slow framework that has never asked for offers recalls none', async () =
 
 test('a protected offer gives way to the ACCEPT of an earlier offer', async () => {
   const c = await cluster()
-  const [late, idle, other] = [await c.join('late'), await c.join('idle'), await c.join('other')]
+  const late = await c.join('late')
+  const idle = await c.join('idle')
+  const other = await c.join('other')
   const early = await late.offer()
   await late.call('SUPPRESS')
   await idle.offer()

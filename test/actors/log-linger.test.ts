@@ -98,7 +98,8 @@ test('the delayed entries share one message, and one announcement covers them al
   const { c, end, fast, slow } = await busyLog()
   const delayed = end - endAt(c, slow)
   assert.ok(delayed > 1)
-  const [atFast, atSlow] = [listen(c, fast), listen(c, slow)]
+  const atFast = listen(c, fast)
+  const atSlow = listen(c, slow)
   await c.w.advance(lingerMs + 50)
   assert.equal(atFast, ['CHOSEN'])
   assert.equal(atSlow, [`LEARNED ${delayed}`, 'CHOSEN'])

@@ -73,7 +73,8 @@ test('a writer whose next position a rival has filled ends its term at once', as
 
 test('a second writer demotes the first, whose later appends are refused', async () => {
   const c = await cluster(3)
-  const [a, b] = [await c.probe('a'), await c.probe('b')]
+  const a = await c.probe('a')
+  const b = await c.probe('b')
   const first = await elect(c, a, 'a')
   await append(a, 'a', first, 'by a')
   const second = await elect(c, b, 'b')
@@ -88,7 +89,8 @@ test('a second writer demotes the first, whose later appends are refused', async
 
 test('another client of the same node takes over as writer, and an owner may resign', async () => {
   const c = await cluster(1)
-  const [one, two] = [await c.probe('a'), await c.probe('a')]
+  const one = await c.probe('a')
+  const two = await c.probe('a')
   const first = await elect(c, one, 'a')
   const second = await elect(c, two, 'a')
   assert.is(one.take(Demoted.name).length, 1)

@@ -260,7 +260,8 @@ test('a load that the returning host has ended is not blamed on its command', sl
     })
   const contents = { check: async () => {}, load }
   const saved = { service: 'db', source: 'dump', index: 0 }
-  const [said, returned]: string[][] = [[], []]
+  const said: string[] = []
+  const returned: string[] = []
   const note = (line: string) => said.push(line)
   const restoring = restoreData([{ name: 'data:db:0', saved, service: 'db', index: 0, contents }], {
     client,

@@ -256,7 +256,8 @@ test('calls that contradict the state of an agent are refused', async () => {
 test('agents that left long ago are removed from the registry, and so are the oldest beyond the limit', async () => {
   const limits = { registry_max_agent_count: 1, registry_max_agent_age_ms: 3_600_000 }
   const m = await masterWorld(limits)
-  const [first, second] = [await m.agent('a1'), await m.agent('a2')]
+  const first = await m.agent('a1')
+  const second = await m.agent('a2')
   await administer(m, 'MARK_AGENT_GONE', first)
   await m.world.advance(1000)
   await administer(m, 'MARK_AGENT_GONE', second)

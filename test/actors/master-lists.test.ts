@@ -98,7 +98,8 @@ test('a brief task has what a table of tasks shows', async () => {
 
 test('agents are selected by host name, or by the beginning of their ids', async () => {
   const m = await masterWorld()
-  const [a, b] = [await m.agent('a'), await m.agent('b')]
+  const a = await m.agent('a')
+  const b = await m.agent('b')
   const listed = async (named: string) => {
     const { agents, recovered_agents } = (await m.operate({ type: 'GET_AGENTS', named })).get_agents
     const infos = [...agents.map(({ agent_info }) => agent_info), ...recovered_agents]

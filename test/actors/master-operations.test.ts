@@ -118,7 +118,9 @@ test('reserve, create and launch in one ACCEPT', async () => {
 test('reservations in the format before refinement reach the agent and count as used', async () => {
   const { m, agent, framework, offer } = await set({ capabilities: [] })
   const old = (resource: Resource) => downgrade(resource, 'pre')!
-  const [cpus, disk, v1] = [reserved('cpus', 1), reserved('disk', 9), volume('v1', 9)]
+  const cpus = reserved('cpus', 1)
+  const disk = reserved('disk', 9)
+  const v1 = volume('v1', 9)
   const launched = task('t1', offer, [old(cpus), old(v1)])
   await framework.accept(offer, [reserve(old(cpus), old(disk)), create(old(v1)), launch(launched)])
   const sent = agent.got(RunTasks)[0]!.tasks[0]!.resources![1]!

@@ -310,7 +310,8 @@ test('declined room is offered again in the next cycle, and not at once', async 
 
 test('a gang is not given the free resources that a guarantee waits for', async () => {
   const c = await BusyCluster.start(shares, 4)
-  const [lab, prod] = [await c.tenant('lab'), await c.tenant('prod')]
+  const lab = await c.tenant('lab')
+  const prod = await c.tenant('prod')
   await c.quota('prod', 1)
   await c.occupant('batch', 2)
   prod.answer = 'decline'
@@ -430,7 +431,8 @@ test('the tasks of an executor go together, and the executor is shut down', asyn
 test('the freed resources go to the waiting role, not to a third that comes first', async () => {
   const c = await BusyCluster.start(shares, 6)
   await c.occupant('batch', ...ones(6))
-  const [web, other] = [await c.tenant('web'), await c.tenant('other')]
+  const web = await c.tenant('web')
+  const other = await c.tenant('other')
   await c.master.operate({
     type: 'UPDATE_WEIGHTS',
     update_weights: { weight_infos: [{ role: 'other', weight: 100 }] },

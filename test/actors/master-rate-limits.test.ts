@@ -164,7 +164,8 @@ test('calls are counted by principal, waiting ones as received', async () => {
   const other = await m.framework({ principal: 'web' })
   await m.framework()
   await m.world.advance(5000)
-  const [shop, web] = [await calls(m, 'shop'), await calls(m, 'web')]
+  const shop = await calls(m, 'shop')
+  const web = await calls(m, 'web')
   for (const framework of shops) revive(framework, 2)
   revive(other, 3)
   await m.world.advance(100)

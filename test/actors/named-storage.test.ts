@@ -95,7 +95,8 @@ test('it survives an update, a failover, a new agent id and the removal of its u
   const all = ['web', 'db', 'cache']
   await w.apply(shop('sleep infinity'))
   await running(w, ...all)
-  const [hosts, made] = [await hostsOf(w, ...all), await volumes(w)]
+  const hosts = await hostsOf(w, ...all)
+  const made = await volumes(w)
   const isAsBefore = async () => {
     await running(w, ...all)
     assert.equal([await hostsOf(w, ...all), await volumes(w)], [hosts, made])

@@ -9,7 +9,9 @@ const test = suite('nominations for schedulers')
 /** Keeps the cluster full with an array of tasks of 20 s, and leaves it to the master to get room for one of 3 cpus. */
 async function arrayAndService(c, fields) {
   const [small, large] = [1, 3].map((cpus) => ({ cpus, mem: 32 }))
-  let [launched, isWanted, own] = [0, false, undefined]
+  let launched = 0
+  let isWanted = false
+  let own = null
   const want = () => own.want([small, { ...large, ...fields, count: Number(isWanted) }])
   const callbacks = {
     subscribed(_, driver) {

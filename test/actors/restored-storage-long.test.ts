@@ -52,7 +52,8 @@ async function startChanged({ before, after, from, forget }: Change, others?: ob
   await run(db(before, from))
   await run(db(before))
   if (others !== undefined) await w.apply(others)
-  const [saved, stale] = [await save(), await inUse()]
+  const saved = await save()
+  const stale = await inUse()
   if (forget !== undefined) {
     await w.call({ type: 'REMOVE_SERVICE', remove_service: { name: 'db' } })
     await w.world.advance(10_000)

@@ -29,7 +29,8 @@ const mirror = child({
     },
   }),
 })
-const [near, far] = [pid('mirror', 'a'), pid('mirror', 'b')]
+const near = pid('mirror', 'a')
+const far = pid('mirror', 'b')
 
 async function linkedPair() {
   const w = world()

@@ -91,7 +91,8 @@ async function askedMeanwhile(urgent: boolean, asks: number): Promise<string[]> 
       }),
     })
   const { node, spend } = await start([worker('first'), worker('second')])
-  const [first, second] = [node.cell('first')!, node.cell('second')!]
+  const first = node.cell('first')!
+  const second = node.cell('second')!
   const ask = (left: number) => {
     if (left === 0) return
     second.ask(first.self, Echo, { text: '' }, { urgent }, () => {

@@ -480,7 +480,8 @@ test('raw subjects have their own connections where lanes are requested', async 
   assert.ok((await probe.ask(pid('worker', 'b'), Echo, { text: 'x' })).ok)
   await w.stop()
   assert.equal(heard, ['7', 'order 8'])
-  const [actors = [], clients = []] = [uses.get('meseta a'), uses.get('meseta a clients')]
+  const actors = uses.get('meseta a') ?? []
+  const clients = uses.get('meseta a clients') ?? []
   const control = uses.get('meseta a control')
   assert.equal(control, ['subscribe order', 'publish order', 'close'])
   assert.ok(clients.includes('subscribe raw') && clients.includes('publish raw'))

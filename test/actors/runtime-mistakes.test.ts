@@ -31,7 +31,8 @@ function actor(handle: (cx: Context) => void) {
 for (const error of ['no', { code: 404 }, null]) {
   test(`the refusal ${JSON.stringify(error)} reaches every asker, with a warning`, async () => {
     const node = await w.start('n', { children: [actor((cx) => cx.refuse(error as never))] })
-    const [local, remote] = [await w.probe(node), await w.probe(await w.start('other'))]
+    const local = await w.probe(node)
+    const remote = await w.probe(await w.start('other'))
     assert.equal(await local.ask(address, Do, {}), { ok: false, error })
     const outcome = await remote.ask(address, Do, {})
     assert.ok(!outcome.ok)
@@ -235,7 +236,8 @@ test('what may be undefined arrives on another node as on the same', async () =>
   const handlers = { ECHO: (_state, body, cx) => cx.reply(body) }
   const behaviour = table({ label: 'a', messages: [Echo], init: () => ({}), handlers })
   const node = await w.start('n', { children: [child({ id: 'a', behaviour })] })
-  const [local, remote] = [await w.probe(node), await w.probe(await w.start('other'))]
+  const local = await w.probe(node)
+  const remote = await w.probe(await w.start('other'))
   const body = { id: 'x', inner: { value: undefined }, list: [undefined] }
   const expected = { ok: true, value: { id: 'x', inner: {}, list: [null] } }
   for (const probe of [local, remote]) assert.equal(await probe.ask(address, Echo, body), expected)

@@ -5,12 +5,14 @@ import { Crash, Echo, journal, worker } from '../support/actors.ts'
 import { assert, suite } from '../support/suite.ts'
 
 const test = suite('runtime: restarts')
-const [atA, atB] = [pid('worker', 'a'), pid('worker', 'b')]
+const atA = pid('worker', 'a')
+const atB = pid('worker', 'b')
 
 /** Node a has tried in vain to monitor b. Then b starts, and links to a in its first frame. */
 async function afterAbsence(ranBefore: boolean, before = (_w) => {}) {
   const w = world()
-  const [ofA, ofB] = [journal(), journal()]
+  const ofA = journal()
+  const ofB = journal()
   const probe = await w.probe(
     await w.start('a', { children: [worker({ journal: ofA, traps: true })] }),
   )

@@ -15,7 +15,8 @@ const { spans, inSpan, named } = recorder
 
 const Do = message('DO', 'Runs a step.', Type.Object({ step: Type.String() }), Type.Object({}))
 const Note = message('NOTE', 'Takes a note.', Type.Object({ text: Type.String() }))
-const [front, back] = [pid('worker', 'a'), pid('worker', 'b')]
+const front = pid('worker', 'a')
+const back = pid('worker', 'b')
 
 /** Two nodes with a worker each, and ordinary code that asks them. */
 async function cluster(steps, { tracing = ['a', 'b', 'client'], more = () => [] } = {}) {

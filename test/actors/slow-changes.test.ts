@@ -16,7 +16,8 @@ async function start() {
   const client = clientOf(connection, 'meseta', 5000, world.ports('admin'))
   /** Each progress that the scheduler gives for a change, from the first to the answer. */
   const progressOf = async (call, fields: object) => {
-    const [request_id, seen] = ['slow', new Set<number>()]
+    const request_id = 'slow'
+    const seen = new Set<number>()
     const ask = async () =>
       (await w.call({ type: 'GET_SCHEDULER', get_scheduler: { request_id } })).get_scheduler
     let isAnswered = false

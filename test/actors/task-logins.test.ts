@@ -162,7 +162,8 @@ test('a gang counts whole against the limit of logins', async () => {
 
 test('a server that has fallen silent does not hold up the tasks', async () => {
   const { w, variables, serverOf } = await cluster()
-  const [one, two] = [serverOf('one'), serverOf('two')]
+  const one = serverOf('one')
+  const two = serverOf('two')
   await two.ask()
   await w.apply({ service: { web } })
   await one.until(() => variables().length === 2, 15_000)
@@ -173,7 +174,8 @@ test('a new leader has the same logins, and a removed service has none', async (
   const server = serverOf('one')
   await w.apply({ service: { web } })
   await server.until(() => variables().length === 2)
-  const [keys, { leader }] = [server.keys(), server.loaded]
+  const keys = server.keys()
+  const { leader } = server.loaded
   await w.crash(w.leaders()[0])
   await server.until(() => server.loaded !== undefined && server.loaded.leader !== leader)
   assert.equal(server.keys(), keys)

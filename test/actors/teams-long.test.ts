@@ -19,7 +19,8 @@ async function cluster(options = {}) {
     (subject: string) =>
     (login: string | undefined, type: string, fields: object = {}) =>
       w.request(`meseta.${subject}.call`, { type, [type.toLowerCase()]: fields }, login)
-  const [work, master] = [send('work'), send('master')]
+  const work = send('work')
+  const master = send('master')
   await w.until(async () => (await master(undefined, 'GET_ACLS'))?.get_acls)
   const apply = async (login: string | undefined, documents: object) =>
     (await work(login, 'APPLY_WORK', { work: documents })).error?.message
@@ -273,7 +274,8 @@ test('nor use the files that were sent for it, even with their digest', async ()
 
 test('nor at the masters and agents', async () => {
   const { w, send, master, tasks } = await withDatabases()
-  const [[own, ...more], [other]] = [await tasks('ann'), await tasks('bob')]
+  const [own, ...more] = await tasks('ann')
+  const [other] = await tasks('bob')
   assert.equal([own.name, more, other.name], ['red/db', [], 'blue/db'])
   const agent = send(`agent.${own.agent_id.value}`)
   for (const answer of [await master('ann', 'GET_STATE'), await agent('ann', 'GET_STATE')]) {

@@ -20,7 +20,8 @@ async function cluster(master: { acls?: string; member_logins?: string[] } = {},
     (subject: () => string) =>
     (login: string | undefined, type: string, fields: object = {}) =>
       w.request(`meseta.${subject()}.call`, { type, [type.toLowerCase()]: fields }, login)
-  const [work, toMaster] = [send(() => 'work'), send(() => 'master')]
+  const work = send(() => 'work')
+  const toMaster = send(() => 'master')
   const hasAgent = async () => (await toMaster(undefined, 'GET_AGENTS'))?.get_agents?.agents[0]
   await w.until(hasAgent)
   const agentId = (await hasAgent()).agent_info.id.value

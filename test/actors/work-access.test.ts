@@ -167,10 +167,8 @@ test('a login sees the services, versions and jobs whose tasks it may see', asyn
   )
   for (const type of ['GET_SERVICE', 'GET_VERSIONS', 'GET_INSTANCES', 'GET_STORAGE', 'GET_JOB']) {
     const name = type === 'GET_JOB' ? 'dump' : 'db'
-    const [hidden, absent] = [
-      await refusal('dev', type, { name }),
-      await refusal('dev', type, { name: 'x' }),
-    ]
+    const hidden = await refusal('dev', type, { name })
+    const absent = await refusal('dev', type, { name: 'x' })
     assert.is(hidden, absent.replace(/\bx\b/, name), type)
   }
   assert.is(await apply('dev', { service: { db: idle() } }), 'dev may not change the service db.')
@@ -196,7 +194,8 @@ for (const [disk, resources] of [
       await w.until(async () => w.running().length === 0)
     }
     const [agent] = (await operate('dev', 'GET_AGENTS', {})).get_agents.agents
-    const [agent_id, total] = [agent.agent_info.id, agent.total_resources as Resource[]]
+    const agent_id = agent.agent_info.id
+    const total = agent.total_resources as Resource[]
     const volumeOf = (name: string) =>
       total.find(({ disk }) => disk?.persistence?.id.startsWith(name))!
     const volume = volumeOf('db')

@@ -174,7 +174,8 @@ export class Workloads {
     const stored = await this.#client.run(`${psql} -c 'select n from writes'`)
     const files = this.#cluster.agents.map((agent) => agent.try('cat /var/tmp/starts'))
     const text = (await Promise.all(files)).map(({ stdout }) => stdout).join('\n')
-    const [starts, calls] = [startsIn(text), startsIn(this.#calls.join('\n'))]
+    const starts = startsIn(text)
+    const calls = startsIn(this.#calls.join('\n'))
     return { acknowledged, stored: stored.trim().split('\n').map(Number), starts, calls }
   }
 }

@@ -93,7 +93,8 @@ export class Workload {
     // It checks what the cluster reports, so the SDK must not hide anything.
     this.#connected.driver.useRawStatuses()
     const { perSecond } = this.#options
-    let [lastMs, due] = [performance.now(), 0]
+    let lastMs = performance.now()
+    let due = 0
     this.#timer = setInterval(() => {
       const nowMs = performance.now()
       const room = perSecond * openSeconds - this.open - this.waiting

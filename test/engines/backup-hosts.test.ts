@@ -92,7 +92,8 @@ onHosts('regular backups keep the last ones, and status says when they stop', sl
 })
 
 onHosts('we lost most servers', slow, async () => {
-  const [db, before] = [await h1.run('pgrep -xf "sleep 12346"'), await regular()]
+  const db = await h1.run('pgrep -xf "sleep 12346"')
+  const before = await regular()
   await h2.wipe()
   await soon('the advice', async () =>
     /no quorum.*init --from-backup/s.test(
@@ -113,7 +114,8 @@ onHosts('we lost most servers', slow, async () => {
 })
 
 onHosts('we lost everything', slow, async () => {
-  const [rows, newest] = [await rowsOn(h1), (await regular()).at(-1)]
+  const rows = await rowsOn(h1)
+  const newest = (await regular()).at(-1)
   await Promise.all([h1.wipe(), h2.wipe()])
   await Promise.all([h1, h2].map(replace))
   await h4.run(`cd /srv/shared && cp passphrase ~ && cp backups/${newest} ~/cluster.backup`)

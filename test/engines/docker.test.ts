@@ -41,7 +41,8 @@ asRoot('a container differs only as the manual says', slow, async () => {
 function differencesIn({ docker, namespaces, ...owners }: Observed): Difference[] {
   return (['operator', 'team', 'trusted'] as const).flatMap((owner) =>
     Object.entries(owners[owner]).flatMap(([service, output]) => {
-      const [theirs, ours] = [factsOf(docker[service]!, namespaces), factsOf(output, namespaces)]
+      const theirs = factsOf(docker[service]!, namespaces)
+      const ours = factsOf(output, namespaces)
       return [...new Set([...theirs.keys(), ...ours.keys()])]
         .map((fact) => ({ owner, service, fact, docker: theirs.get(fact), meseta: ours.get(fact) }))
         .filter((each) => each.docker !== each.meseta)

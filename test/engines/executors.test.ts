@@ -52,7 +52,8 @@ asRoot("a member runs the manual's examples with no further rights", slow, async
 
 /** Like one that has run `npm install` in its working directory, and `pip install`. */
 function imageWithSdks(): string {
-  const [node, interpreter] = [realpathSync(process.execPath), realpathSync(python)]
+  const node = realpathSync(process.execPath)
+  const interpreter = realpathSync(python)
   const [library] = globSync(join(dirname(interpreter), '..', 'lib', 'python3.*'))
   const extensions = globSync(join(library!, 'lib-dynload', '_{ssl,hashlib,ctypes}.*.so'))
   const zlib = globSync(join(library!, 'lib-dynload', '{zlib,binascii}.*.so'))

@@ -199,7 +199,8 @@ cluster.test('a crash does not bring the newer image of a tag', async () => {
 })
 
 cluster.test('the hosts reboot while the registry is down', async () => {
-  const [app, db] = [await steady('app'), await steady('db')]
+  const app = await steady('app')
+  const db = await steady('db')
   await cluster.server.run('systemctl stop registry')
   await Promise.all(cluster.agents.map((host) => host.reboot()))
   await Promise.all([steady('app', app), checkDatabase(db)])

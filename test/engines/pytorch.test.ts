@@ -105,7 +105,8 @@ cluster.test('meseta usage agrees with the control groups within 5 %', async () 
       mem_gb_hours: 'duration_secs',
     } as const
     for (const [field, counter] of Object.entries(fields)) {
-      const [told, counted] = [row[field] * 3600, own.reduce((sum, each) => sum + each[counter], 0)]
+      const told = row[field] * 3600
+      const counted = own.reduce((sum, each) => sum + each[counter], 0)
       const figures = `${field} of ${job}: ${told.toFixed(2)} s; control groups: ${counted.toFixed(2)} s`
       cluster.say(figures)
       assert.ok(Math.abs(told / counted - 1) <= 0.05, figures)

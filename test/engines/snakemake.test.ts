@@ -58,7 +58,8 @@ cluster.test('two members run one workflow at once, and each gets her own result
   // Jobs go to the fullest host, so this service draws them to the bad one.
   await cluster.meseta(`service run idle --cpus 1 --attribute test_host:${bad.name} -- sleep 1d`)
   await cluster.healthy('idle')
-  const [ofAnn, ofBob] = [snakemake('ann'), snakemake('bob')]
+  const ofAnn = snakemake('ann')
+  const ofBob = snakemake('bob')
   assert.equal([await totalOf('ann', ofAnn), await totalOf('bob', ofBob)], ['ann 5\n', 'bob 13\n'])
   const jobs = await cluster.json<JobState[]>('job ls')
   assert.equal(
@@ -73,7 +74,8 @@ cluster.test('two members run one workflow at once, and each gets her own result
 
 cluster.test("Ctrl-C ends her jobs, and not her teammate's", async () => {
   for (const who of members) await login.run(as(who, 'rm total began; touch hold'))
-  const [ofAnn, ofBob] = [snakemake('ann'), snakemake('bob')]
+  const ofAnn = snakemake('ann')
+  const ofBob = snakemake('bob')
   for (const who of members) await soon(`the step of ${who}`, () => login.run(as(who, 'ls began')))
   await login.run(as('ann', 'kill -INT -- -$(cat pid)'))
   await ofAnn.ended

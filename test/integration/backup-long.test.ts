@@ -147,7 +147,8 @@ test(
 test('new servers adopt the tasks and volumes, and leave newer work running', slow, async () => {
   await apply('newer', service('newer'))
   await says(/2\/2.*\n.*2\/2/, 'service', 'ls')
-  const [tasks, volumes] = [await runningTasks(), await run('volume', 'ls', '-o', 'name')]
+  const tasks = await runningTasks()
+  const volumes = await run('volume', 'ls', '-o', 'name')
   await stop('s1')
   await cluster().kill('master')
   await Promise.all([start('m2', 'master'), start('s2', 'scheduler'), start('k2', 'state')])

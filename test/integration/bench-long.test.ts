@@ -170,7 +170,8 @@ const framework = `
   const stream = await post({ type: 'SUBSCRIBE', subscribe: { framework_info } })
   const headers = { 'mesos-stream-id': stream.headers.get('mesos-stream-id') }
   const awaited = new Set(['OFFERS', 'OPERATION_FINISHED', 'TASK_FINISHED'])
-  let [text, framework_id] = ['']
+  let text = ''
+  let framework_id
   const call = (type, body) => post({ type, framework_id, [type.toLowerCase()]: body }, headers)
   for await (const chunk of stream.body) {
     text += Buffer.from(chunk)

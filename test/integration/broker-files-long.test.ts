@@ -29,11 +29,9 @@ const read = (path: string) => readFileSync(path, 'utf8')
 
 test('every command keeps what an operator added', async () => {
   const secured = authority()
-  const [first, second, third] = [
-    await brokerAddress(),
-    await brokerAddress(),
-    await brokerAddress(),
-  ]
+  const first = await brokerAddress()
+  const second = await brokerAddress()
+  const third = await brokerAddress()
   await secured.security('init', '--brokers', `${first},${second}`)
   const conf = secured.brokerFile(first, 'nats.conf')
   const accounts = secured.brokerFile(first, 'accounts.conf')
@@ -75,7 +73,8 @@ test('every command keeps what an operator added', async () => {
 })
 
 test('the files follow an authority that was moved, and another --broker-dir', async () => {
-  const [before, secured] = [authority(), authority()]
+  const before = authority()
+  const secured = authority()
   const address = await brokerAddress()
   await before.security('init', '--brokers', address)
   renameSync(before.directory, secured.directory)
@@ -89,7 +88,8 @@ test('the files follow an authority that was moved, and another --broker-dir', a
 
 test('a revocation is reported for each broker until that broker has applied it', async () => {
   const secured = authority()
-  const [first, second] = [await brokerAddress(), await brokerAddress()]
+  const first = await brokerAddress()
+  const second = await brokerAddress()
   const levels = async () => {
     const { code, stdout } = await secured.run('status', '-o', 'json')
     return [code, ...JSON.parse(stdout).map(({ level }: { level: string }) => level)]
@@ -134,7 +134,8 @@ test('a revocation is reported for each broker until that broker has applied it'
 
 test('a renewal is applied only when the broker serves the new certificate', async () => {
   const secured = authority()
-  const [address, place] = [await brokerAddress(), temporaryDirectory('broker')]
+  const address = await brokerAddress()
+  const place = temporaryDirectory('broker')
   const copy = (...files: string[]) => {
     for (const file of files) copyFileSync(secured.brokerFile(address, file), join(place, file))
   }

@@ -48,7 +48,8 @@ const output = ({ sandbox }: LabTask) => read(join(sandbox, 'stdout'))
 
 /** Mounts, control groups and files of a task that has ended. */
 function leftOf({ sandbox }: LabTask): string[] {
-  const [mounts, own] = [read('/proc/self/mountinfo'), read('/proc/self/cgroup')]
+  const mounts = read('/proc/self/mountinfo')
+  const own = read('/proc/self/cgroup')
   const groups = [...new Set(ownCgroups(mounts, own).values())]
     .map((folder) => join(folder, 'meseta-limits', basename(sandbox)))
     .filter(existsSync)

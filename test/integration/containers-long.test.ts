@@ -267,7 +267,8 @@ test(
 )
 
 test('a failed download fails the task with the reason, and shows no secret', slow, async () => {
-  const [patient, hasty] = [await start(), await start({ fetcher_stall_timeout_ms: 200 })]
+  const patient = await start()
+  const hasty = await start({ fetcher_stall_timeout_ms: 200 })
   const files = await Files.serve({ '/hello': [hello], '/silent': [Buffer.alloc(0)] })
   const cases: Record<string, readonly [string, RegExp]> = {
     missing: [files.url('/missing?key=secret'), /\/missing: the server answered 404/],
@@ -342,10 +343,8 @@ test('a task killed during its downloads does not start, and the downloads end',
   const lab = await start()
   const files = await Files.serve({ '/silent': [Buffer.alloc(0)] })
   const uris = [{ value: files.url('/silent') }]
-  const [killed, lost] = [
-    await lab.run('killed', '', { command: { value: 'touch begun', uris } }),
-    await lab.run('lost', '', { command: { value: 'touch begun', uris } }),
-  ]
+  const killed = await lab.run('killed', '', { command: { value: 'touch begun', uris } })
+  const lost = await lab.run('lost', '', { command: { value: 'touch begun', uris } })
   await until(() => files.seen.length === 2, { what: 'both downloads' })
   killed.kill()
   const { state, message } = await killed.ended()

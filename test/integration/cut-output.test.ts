@@ -55,7 +55,8 @@ for (const [launcher, options] of Object.entries({ Perl: {}, Node: { perl: '' } 
 }
 
 test('a cut follows no link out of the sandbox', async () => {
-  const [sandbox, other] = [temporaryDirectory('sandbox'), temporaryDirectory('other')]
+  const sandbox = temporaryDirectory('sandbox')
+  const other = temporaryDirectory('other')
   writeFileSync(join(other, 'stdout'), 'not its own\n')
   symlinkSync(join(other, 'stdout'), join(sandbox, 'stdout'))
   symlinkSync(other, join(sandbox, 'member'))

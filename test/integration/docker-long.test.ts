@@ -184,10 +184,8 @@ withDocker('it is kept to its memory, and its use is known', slow, async () => {
   const resources = [scalar('cpus', 0.5), scalar('mem', 64)]
   // containerd watches the memory only after the start, and misses an earlier kill (its issue 8180).
   const eat = 'until [ -e "$MESOS_SANDBOX/eat" ]; do sleep 0.05; done; exec tail /dev/zero'
-  const [hog, calm] = [
-    await lab.run('hog', eat, { ...inDocker(), resources }),
-    await lab.run('calm', 'sleep 600', { ...inDocker(), resources }),
-  ]
+  const hog = await lab.run('hog', eat, { ...inDocker(), resources })
+  const calm = await lab.run('calm', 'sleep 600', { ...inDocker(), resources })
   await hog.running()
   writeFileSync(join(hog.sandbox, 'eat'), '')
   const { state, reason, message } = await hog.ended()

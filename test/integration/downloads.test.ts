@@ -115,7 +115,8 @@ test('the cache takes over the download of a fetcher that was killed', slow, asy
 
 // ---- archives
 
-const [windows, unix] = [0, 3]
+const windows = 0
+const unix = 3
 type ZipEntry = { name: string; data?: string; mode?: number; method?: number; crc?: number }
 
 /** Without the flag for UTF-8, as Windows and macOS write them. A character of a name is a byte. */
@@ -128,9 +129,11 @@ function zip(system: number, entries: readonly ZipEntry[]): string {
         return bytes
       }),
     )
-  let [files, index] = [Buffer.alloc(0), Buffer.alloc(0)]
+  let files = Buffer.alloc(0)
+  let index = Buffer.alloc(0)
   for (const { name, data = '', mode = 0, method = 8, crc = crc32(data) } of entries) {
-    const [path, packed] = [Buffer.from(name, 'latin1'), deflateRawSync(data)]
+    const path = Buffer.from(name, 'latin1')
+    const packed = deflateRawSync(data)
     const common = Buffer.concat([
       numbers(2, 20, 0, method, 0, 0x21),
       numbers(4, crc, packed.length, data.length),

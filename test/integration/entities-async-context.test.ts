@@ -12,7 +12,8 @@ test('actions and promises see no store, even if the first request has loaded an
     'first',
     () => import('../../actors/entities/index.ts'),
   )
-  const [inActions, inPromises] = [new Set(), new Set()]
+  const inActions = new Set()
+  const inPromises = new Set()
   const write = fromPromise(async ({ input }) => {
     inPromises.add(tenant.getStore())
     tenant.enterWith(input)

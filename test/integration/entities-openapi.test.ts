@@ -99,7 +99,11 @@ const Order = entity(machine, {
 })
 
 const errors = []
-let [folder, local, server, url, document] = []
+let folder = null
+let local = null
+let server = null
+let url = null
+let document = null
 
 test.before(async () => {
   folder = temporaryDirectory('openapi')

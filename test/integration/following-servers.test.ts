@@ -71,7 +71,8 @@ ${readFileSync(authority.caFile)}`,
 const failureOf = (connecting) => connecting.then(assert.unreachable, ({ message }) => message)
 
 test('the next process finds a server that joined while an earlier one was connected', async () => {
-  const [ann, first] = [login(), await server()]
+  const ann = login()
+  const first = await server()
   await ann.connect(first)
   const second = await server({ joins: first })
   await until(() => ann.knows(second), { what: 'the second server to be noted' })
@@ -80,7 +81,9 @@ test('the next process finds a server that joined while an earlier one was conne
 })
 
 test('an old server sends new and running processes on to the restored cluster', async () => {
-  const [ann, bob, old] = [login(), login(), await server()]
+  const ann = login()
+  const bob = login()
+  const old = await server()
   const restored = await server({ generation: 7 })
   await (await ann.connect(old)).close()
   const running = await bob.connect(old)
@@ -90,7 +93,9 @@ test('an old server sends new and running processes on to the restored cluster',
 })
 
 test('a login that has seen the restored cluster never uses an old server again', async () => {
-  const [ann, old, restored] = [login(), await server(), await server({ generation: 7 })]
+  const ann = login()
+  const old = await server()
+  const restored = await server({ generation: 7 })
   const ofAnEarlierRelease = await server({ name: 'h1' })
   await ann.connect(restored)
   await restored.powerOff()
@@ -99,7 +104,9 @@ test('a login that has seen the restored cluster never uses an old server again'
 })
 
 test('"framework run" passes on the servers that its login has learned, and no replaced one', async () => {
-  const [ann, old, restored] = [login(), await server(), await server({ generation: 7 })]
+  const ann = login()
+  const old = await server()
+  const restored = await server({ generation: 7 })
   const settings = { nats_url: old.url, nats_credentials: ann.credentialsFile, cluster: 'shop' }
   assert.is(connectionVariables(settings, {}).MESETA_NATS_URL, old.url)
   await (await ann.connect(old)).close()
@@ -113,14 +120,17 @@ test('"framework run" passes on the servers that its login has learned, and no r
 })
 
 test('a greeting alone does not end a generation', async () => {
-  const [ann, real] = [login(), await server()]
+  const ann = login()
+  const real = await server()
   const boasting = await server({ name: brokerName('s', 9) })
   await ann.connect(boasting)
   assert.ok((await ann.connect(real)).connected)
 })
 
 test('other addresses in the settings replace those that it remembers', async () => {
-  const [ann, first, other] = [login(), await server(), await server()]
+  const ann = login()
+  const first = await server()
+  const other = await server()
   await ann.connect(first)
   await other.powerOff()
   const message = await failureOf(ann.connect(other))
@@ -129,7 +139,8 @@ test('other addresses in the settings replace those that it remembers', async ()
 })
 
 test('brokers that are set up by hand are not followed, and their neighbouring port is left alone', async () => {
-  const [ann, broker] = [login(), await server({ name: 'b1' })]
+  const ann = login()
+  const broker = await server({ name: 'b1' })
   await ann.connect(broker)
   await broker.retire(await server(), 0)
   await failureOf(ann.connect(broker))
@@ -141,7 +152,8 @@ for (const [who, variable, below] of [
   ['a person', 'XDG_STATE_HOME', 'meseta/logins'],
 ] as const)
   test(`${who} that cannot write beside a login keeps the servers in a state directory`, async () => {
-    const [ann, first] = [login(), await server()]
+    const ann = login()
+    const first = await server()
     mkdirSync(ann.file)
     const state = temporaryDirectory('state')
     process.env[variable] = state

@@ -62,7 +62,8 @@ const places = {
 
 for (const [where, memoryOf] of Object.entries(places)) {
   onLinux(`a note ${where} names the code that ends its process, and no other`, async () => {
-    const [folder, memory] = [temporaryDirectory(), memoryOf()]
+    const folder = temporaryDirectory()
+    const memory = memoryOf()
     using first = await start(folder, memory)
     await first.run(`note.during('a long and harmless turn', () => {}); note.during('fatal', die)`)
     using second = await start(folder, memory)
@@ -120,7 +121,8 @@ onLinux('the last lines before a kill reach the file of the log', async () => {
 
 onLinux('a log whose pipe nobody reads drops lines in the end, and says how many', async () => {
   const folder = temporaryDirectory()
-  const [pipe, copy] = [join(folder, 'pipe'), join(folder, 'copy')]
+  const pipe = join(folder, 'pipe')
+  const copy = join(folder, 'copy')
   execFileSync('mkfifo', [pipe])
   using node = await start(folder, null, pipe)
   await node.run('say(100, 100_000)')

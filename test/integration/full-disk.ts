@@ -90,7 +90,8 @@ asRoot('a server that cannot save a revocation admits nobody until it can', slow
 asRoot('"meseta up" restarts a node on a full disk, and goes on with space', slow, async () => {
   const directory = temporaryDirectory('up')
   const disk = smallDisk(directory)
-  const [work, output] = [join(directory, 'work'), join(directory, 'output')]
+  const work = join(directory, 'work')
+  const output = join(directory, 'output')
   const args = ['up', '--port', '0', '--http-port', '0', '--agents', '1', '--work-dir', work]
   const log = openSync(output, 'a')
   const up = spawn(process.execPath, [...mesetaCommand(), ...args], {

@@ -127,7 +127,8 @@ test('a client that does not read loses its stream, and others do not notice', s
     const connection = new RawConnection(gateway().port)
     return connection.send(rawRequest('POST /api/v1', '{"type":"SUBSCRIBE"}'))
   }
-  const [lazy, reader] = [subscribe(), subscribe()]
+  const lazy = subscribe()
+  const reader = subscribe()
   for (const each of [lazy, reader])
     await each.has('the state', (text) => text.includes('HEARTBEAT'))
   lazy.socket.pause()

@@ -92,7 +92,8 @@ onHosts('a route leads to instances on other hosts', slow, async () => {
 
 onHosts('tasks run on while all nodes are upgraded at once', slow, async () => {
   const processes = () => Promise.all(agents.map((host) => host.run('pgrep --oldest -x busybox')))
-  const [before, processesBefore] = [await instances(), await processes()]
+  const before = await instances()
+  const processesBefore = await processes()
   const unitsOf = (host: Host) =>
     host === server ? 'meseta-master meseta@scheduler meseta@proxy' : 'meseta-agent'
   for (const host of hosts.all) await host.run(`systemctl stop ${unitsOf(host)}`)

@@ -49,7 +49,8 @@ for (const [format, types] of Object.entries(mediaTypes))
     slow,
     async () => {
       const { name, push, baseDownloads } = await start(types)
-      const [store, digests] = [newStore(), [push('one'), push('two', '2')]]
+      const store = newStore()
+      const digests = [push('one'), push('two', '2')]
       const images = [await unpacked(name, store), await unpacked(`${name}:2`, store)]
       assert.equal(
         images.map((each) => each.digest ?? each),
@@ -65,7 +66,8 @@ withImages(
   slow,
   async () => {
     const { name, push, close } = await start()
-    const [store, digest] = [newStore(), push('good')]
+    const store = newStore()
+    const digest = push('good')
     await unpacked(name, store)
     push('broken')
     assert.equal((await unpacked(name, store, { fresh: true, digest })).command, ['broken'])
@@ -99,7 +101,8 @@ withImages(
   slow,
   async () => {
     const { name, push, baseDownloads } = await start()
-    const [store, digest] = [newStore(), push('old')]
+    const store = newStore()
+    const digest = push('old')
     const { digest: _, name: __, diffIds: ___, ...record } = await unpacked(name, store)
     for (const path of [
       join(store, 'known'),
@@ -123,7 +126,8 @@ withImages(
 
 withImages("a team's login gives its images and their layers to no other team", slow, async () => {
   const { name, host, push, baseDownloads } = await start(mediaTypes.oci, 'shop:secret')
-  const [store, digest] = [newStore(), push('private')]
+  const store = newStore()
+  const digest = push('private')
   const loginWith = (password: string) =>
     JSON.stringify({ auths: { [host]: { username: 'shop', password } } })
   const [shop, lab] = ['shop', 'lab'].map((team) => ({ team, hasLogin: true }))
@@ -139,7 +143,8 @@ withImages("a team's login gives its images and their layers to no other team", 
 
 withImages('with the policy never, only a stored image starts', slow, async () => {
   const { name, push } = await start()
-  const [store, digest] = [newStore(), push('one')]
+  const store = newStore()
+  const digest = push('one')
   assert.match(await unpacked(name, store, { policy: 'never' }), 'its pull_policy is never')
   await unpacked(name, store)
   assert.is((await unpacked(name, store, { policy: 'never' })).digest, digest)

@@ -118,7 +118,8 @@ test('logins of an older release work, and a rotation separates them while they 
 
 test('calls and events still cross between accounts after a revocation, without a new login', async () => {
   const { secured, address, own } = await cluster()
-  const [operator, master] = [await own('operator-1'), await own('master-1')]
+  const operator = await own('operator-1')
+  const master = await own('master-1')
   const events: string[] = []
   operator.onStatus(({ type }) => events.push(type))
   operator.subscribe('meseta.events.>', ({ subject }) => events.push(subject))

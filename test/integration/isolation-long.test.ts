@@ -341,7 +341,8 @@ asRoot("an image gives a team neither root nor the host's devices", slow, async 
 asRoot('links in a fetched archive do not lead root to files of the host', slow, async () => {
   const folder = temporaryDirectory('links')
   chmodSync(folder, 0o755)
-  const [file, empty] = [join(folder, 'file'), join(folder, 'empty')]
+  const file = join(folder, 'file')
+  const empty = join(folder, 'empty')
   writeFileSync(file, '')
   mkdirSync(empty)
   const archiveWith = (name: string, target: string) => {
@@ -432,7 +433,8 @@ for (const [on, how] of [
     if (on === 'agent-2')
       assert.is(await said("bash -c 'ulimit -u'", wanted), '480', 'room for later tasks')
 
-    const [session, nested] = [await started('true', wanted), await started('true', wanted)]
+    const session = await started('true', wanted)
+    const nested = await started('true', wanted)
     await cluster().kill(on)
     await cluster().start(on)
     await cluster().agentsActive(2)

@@ -56,7 +56,8 @@ test("the manual's program runs once, however often it is started", slow, async 
     const env = { PATH: process.env.PATH, ...variables() }
     return promisify(execFile)(process.execPath, ['count.mjs'], { cwd: directory, env })
   }
-  const [first, second] = [await start(), await start()]
+  const first = await start()
+  const second = await start()
   assert.match(first.stdout, /^jobs \d\n\nrun \d\n\n$/)
   assert.match(first.stderr, /2 of 2\n$/)
   assert.is(second.stdout, first.stdout)
@@ -146,7 +147,8 @@ test('the command repeats a key with the same id and the same exit code', slow, 
   const options = ['--key', 'k1', '--generate-name', '--retries', '0', '--wait', '--print-id']
   const submit = (code: number) =>
     meseta('job', 'run', ...options, 'k', '--', 'sh', '-c', `exit ${code}`)
-  const [first, second] = [await submit(9), await submit(9)]
+  const first = await submit(9)
+  const second = await submit(9)
   assert.equal([first.code, second.code, second.stdout], [9, 9, first.stdout], second.stderr)
   assert.match(second.stderr, 'this key was already submitted')
   assert.match((await submit(8)).stderr, 'error: CONFLICT')

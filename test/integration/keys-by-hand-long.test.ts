@@ -45,7 +45,8 @@ test('running nodes follow new keys, and old logins end', { timeoutMs: 400_000 }
     )
   await until(() => admin('secret set password', 'hidden'), { what: 'the scheduler', ...patiently })
   const keys = () => readdirSync(join(work, 'scheduler', 'keys'))
-  const [oldKey, oldLogin] = [keys(), join(work, 'old.creds')]
+  const oldKey = keys()
+  const oldLogin = join(work, 'old.creds')
   const oldAuthority = read(join(secured.directory, 'ca.pem'))
   const oldBrokerKey = read(secured.brokerFile(address, 'key.pem'))
   copyFileSync(secured.credentials('admin'), oldLogin)

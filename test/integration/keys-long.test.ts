@@ -208,7 +208,8 @@ onHosts('after a restore, only confirmed logins work', slow, async () => {
 })
 
 onHosts('the only server replaces all keys with one command', slow, async () => {
-  const [key, task] = [await keysOfSecrets(h1), await h4.run('pgrep -xf "sleep 99999"')]
+  const key = await keysOfSecrets(h1)
+  const task = await h4.run('pgrep -xf "sleep 99999"')
   printed = await h1.run('meseta security replace-keys --yes')
   assert.match(printed, 'All keys are replaced.')
   assert.is.not(await keysOfSecrets(h1), key)

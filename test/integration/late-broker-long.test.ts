@@ -7,7 +7,8 @@ import { until } from '../support/wait.ts'
 
 const test = suite('a late broker')
 const slow = { timeoutMs: 600_000 }
-const [one, two] = [new Server('one', await freePorts()), new Server('two', await freePorts())]
+const one = new Server('one', await freePorts())
+const two = new Server('two', await freePorts())
 const connections = []
 test.after(async () => {
   await Promise.all(connections.map((each) => each.close()))

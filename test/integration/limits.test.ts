@@ -67,10 +67,8 @@ const fill = 'exec tail /dev/zero'
 
 limited('a task that uses more memory than it was given fails with the numbers', slow, async () => {
   const lab = await start({ isolation: 'cgroups/mem' })
-  const [hog, neighbour] = [
-    await lab.run('hog', fill, amounts(0.1, 64)),
-    await lab.run('neighbour', 'sleep 600', amounts(0.1, 64)),
-  ]
+  const hog = await lab.run('hog', fill, amounts(0.1, 64))
+  const neighbour = await lab.run('neighbour', 'sleep 600', amounts(0.1, 64))
   const { state, reason, message = '', limitation, usage } = await hog.ended()
   assert.ok(isBetween(peakMb(usage), 63, 65), JSON.stringify(usage))
   assert.equal([state, reason], ['TASK_FAILED', 'REASON_CONTAINER_LIMITATION_MEMORY'])
@@ -150,7 +148,8 @@ limited(
         const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ')
         return sum + Number(fields[11]) + Number(fields[12])
       }, 0)
-    const [beganMs, before] = [performance.now(), ticks()]
+    const beganMs = performance.now()
+    const before = ticks()
     // The kernel takes an overrun back in later periods, so only the average is limited.
     const isLimited = () => {
       const used = (ticks() - before) / 100
@@ -201,10 +200,12 @@ limited(
   async () => {
     const lab = await start({ isolation: 'cgroups/mem,cgroups/cpu,cgroups/pids' })
     const script = `while [ ! -e go ]; do sleep 0.05; done; ${fill}`
-    const [hog, ended] = [
-      await lab.run('hog', script, amounts(0.1, 64)),
-      await lab.run('ended', 'while [ ! -e go ]; do sleep 0.05; done; exit 3', amounts(0.1, 64)),
-    ]
+    const hog = await lab.run('hog', script, amounts(0.1, 64))
+    const ended = await lab.run(
+      'ended',
+      'while [ ! -e go ]; do sleep 0.05; done; exit 3',
+      amounts(0.1, 64),
+    )
     await Promise.all([hog.running(), ended.running()])
     await lab.restart()
     for (const { sandbox } of [hog, ended]) writeFileSync(join(sandbox, 'go'), '')
@@ -245,10 +246,8 @@ limited('it tells what a task uses, and nothing that it does not know', slow, as
   // Works for longer than a period of the CPU limit, which the kernel counts only then.
   const work = 'i=0; while [ $((i+=1)) -lt 200000 ]; do :; done'
   const script = `${work}; head -c 20000000 /dev/zero > file; cat file > /dev/null; exec sleep 600`
-  const [known, plain] = [
-    await lab.run('known', script, { ...resources, limits: { mem: { value: 128 } } }),
-    await lab.run('plain', 'sleep 600'),
-  ]
+  const known = await lab.run('known', script, { ...resources, limits: { mem: { value: 128 } } })
+  const plain = await lab.run('plain', 'sleep 600')
   await Promise.all([known.running(), plain.running()])
   await until(async () => ((await lab.usage(known)).mem_cache_bytes ?? 0) >= 20_000_000, {
     what: 'its file in memory',

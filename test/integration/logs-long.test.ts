@@ -44,7 +44,8 @@ test('the log of the masters is shown, with the leader as its writer', slow, asy
   // A replica that has made a higher promise to a losing candidate grants nothing in this term.
   await until(
     async () => {
-      const [holder, all] = [await leader(), await replicas()]
+      const holder = await leader()
+      const all = await replicas()
       assert.equal(
         all.map(({ node, status }) => [node, status]),
         cluster().masters.map((name) => [name, 'VOTING']),
@@ -109,7 +110,8 @@ async function diskAge(node: string): Promise<number> {
 
 test('an agent with an older copy of its work directory ends, and says so', slow, async () => {
   const directory = temporaryDirectory('copied')
-  const [workDir, copy] = [join(directory, 'agent'), join(directory, 'copy')]
+  const workDir = join(directory, 'agent')
+  const copy = join(directory, 'copy')
   const start = () =>
     new Running(['start', '--name', 'copied', 'agent', '--work-dir', workDir], {
       MESETA_NATS_URL: cluster().natsUrl,

@@ -192,7 +192,8 @@ if (chromium === undefined) {
 
   test('her pages show her failures, and only what she may do', slow, async () => {
     await as('bob', 'job run --retries 0 --wait broken -- false', 1)
-    const [member, operator] = [await offeredTo('bob'), await offeredTo('ops')]
+    const member = await offeredTo('bob')
+    const operator = await offeredTo('ops')
     assert.match(member, /task lab~broken\S* failed/)
     const forOperators = ['Drain', 'Mark gone', 'Deactivate', 'Schedule …', 'Change …', 'Tear down']
     for (const words of [...forOperators, 'Metrics', 'Actors']) {

@@ -124,7 +124,8 @@ test("a job has the functions of the submitter's shell", slow, async () => {
 })
 
 test('the results of a job leave out the downloads that it has not changed', slow, async () => {
-  const [folder, out] = [temporaryDirectory('packed'), temporaryDirectory('results')]
+  const folder = temporaryDirectory('packed')
+  const out = temporaryDirectory('results')
   const pack =
     'mkdir -p env/lib; touch -d @9 env/lib/a env/b env/d; ln -s b env/c; tar -czf env.tgz env'
   execSync(pack, { cwd: folder })

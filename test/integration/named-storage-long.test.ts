@@ -27,7 +27,8 @@ const directory = temporaryDirectory('named-storage')
 const cluster = clusterFor(test, { agents: 2 })
 const slow = { timeoutMs: 300_000 }
 const env = () => ({ MESETA_NATS_URL: cluster().natsUrl, MESETA_REQUEST_TIMEOUT_MS: '60000' })
-const [file, saved] = [join(directory, 'shop.json'), join(directory, 'web.tar')]
+const file = join(directory, 'shop.json')
+const saved = join(directory, 'web.tar')
 let scheduler: Running
 let image: string
 

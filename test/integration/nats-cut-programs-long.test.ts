@@ -107,7 +107,8 @@ const moved = ({ seen }) => until(() => seen.moves > 0, { what: 'the move' })
 
 test('a program stays on the side of the node that it asks, even while it is idle', async () => {
   const { near, far, cut } = await cluster()
-  const [here, there] = [await greeter('here', near), await greeter('there', far)]
+  const here = await greeter('here', near)
+  const there = await greeter('there', far)
   const staying = [await program(near, here), await program(near, { group: 'here' })]
   const leaving = [await program(near, there), await program(near, { group: 'there' })]
   cut()

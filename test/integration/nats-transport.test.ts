@@ -254,7 +254,8 @@ test('refused logins leave nothing behind that waits for the reconnection', asyn
 })
 
 test('renewed credentials are used at the next login', async () => {
-  const [first, second] = [newUser(), newUser()]
+  const first = newUser()
+  const second = newUser()
   const file = join(temporaryDirectory('credentials'), 'agent.creds')
   writeFileSync(file, first.credentials)
   const server = await startServer({ config: first.config })

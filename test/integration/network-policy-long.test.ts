@@ -195,7 +195,8 @@ const domainOf = (name: string) => `${name.split('/').reverse().join('.')}.meset
 
 /** All ways to its TCP and UDP port. Containers have no route for IPv6, and a loopback of their own. */
 function waysTo(name: string, isFromHostNetwork: boolean): string[] {
-  const [host, { ports, address }] = [hostOf(name), taskOf(name)]
+  const host = hostOf(name)
+  const { ports, address } = taskOf(name)
   const overSix = isFromHostNetwork && address === undefined ? [sixOf(host)] : []
   const loopback = isFromHostNetwork && host === h1 ? ['127.0.0.1'] : []
   const addresses = [...(host === h3 ? [] : [host.address]), ...overSix, ...loopback]

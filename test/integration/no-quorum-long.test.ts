@@ -4,7 +4,8 @@ import { assert, suite } from '../support/suite.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('no quorum')
-const [one, two] = [new Server('one', await freePorts()), new Server('two', await freePorts())]
+const one = new Server('one', await freePorts())
+const two = new Server('two', await freePorts())
 test.after(() => Promise.all([one.stop(), two.stop()]))
 
 test('status names the missing server, and the next step', { timeoutMs: 600_000 }, async () => {

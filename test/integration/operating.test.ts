@@ -69,7 +69,8 @@ onLinux('the servers form one cluster, and users may do what they are to', async
   const component = await connect(url(1, 'meseta:all'))
   assert.is(component.maxPayload, 8 * 1024 * 1024)
   const shop = await connect(url(2, 'shop:se:cret'))
-  const [calls, events]: [string[], string[]] = [[], []]
+  const calls: string[] = []
+  const events: string[] = []
   component.subscribe('meseta.framework.shop-1.call', ({ subject }) => void calls.push(subject))
   shop.subscribe('meseta.framework.shop-1.event', ({ subject }) => void events.push(subject))
   await until(

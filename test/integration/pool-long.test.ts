@@ -42,7 +42,8 @@ async function passes(scenarios: string): Promise<void> {
 
 /** Starts a call that waits for a file, and resolves when it runs. */
 async function heldCall(name: string) {
-  const [starts, go] = [join(directory, name), join(directory, `${name}.go`)]
+  const starts = join(directory, name)
+  const go = join(directory, `${name}.go`)
   const ended = runPython(
     '-c',
     `import os, time, meseta

@@ -200,7 +200,8 @@ const withEtcd = test.skipIf(programProblem('/usr/bin/etcd') ?? rootProblem())
 
 withEtcd('a new member of etcd joins after a power cut before its first log', slow, async () => {
   const ports = async () => ({ client: await freePort(0), peer: await freePort(0) })
-  const [first, second] = [await ports(), await ports()]
+  const first = await ports()
+  const second = await ports()
   /** Each name leads to the ports of its member, and the service's name to the first one. */
   const member = (name: string, own: typeof first, instances: string) => {
     const command = recipeOf('etcd')
@@ -217,7 +218,8 @@ withEtcd('a new member of etcd joins after a power cut before its first log', sl
     const names = { MESETA_INSTANCE: name, MESETA_INSTANCES: instances }
     return sandbox(command, { ...names, PORT_CLIENT: `${own.client}`, PORT_PEER: `${own.peer}` })
   }
-  const [a, b] = [await member('a', first, 'a'), await member('b', second, 'a,b')]
+  const a = await member('a', first, 'a')
+  const b = await member('b', second, 'a,b')
   const ask = ({ client }: typeof first, words: string) =>
     until(() => a.run(`etcdctl --endpoints 127.0.0.1:${client} ${words}`), {
       what: words,

@@ -152,10 +152,8 @@ test('HTTP is redirected, and the instance learns that the client used TLS', asy
 
 test('a renewal cuts neither connections nor WebSockets, and leaves no gap', async () => {
   serve(shop(certify('DNS:shop.example,DNS:old')))
-  const [kept, webSocket] = [
-    await secure(await tlsPort(), 'shop.example'),
-    await secure(await tlsPort(), 'shop.example'),
-  ]
+  const kept = await secure(await tlsPort(), 'shop.example')
+  const webSocket = await secure(await tlsPort(), 'shop.example')
   const request = (upgrade: string) =>
     `GET /a HTTP/1.1\r\nHost: shop.example\r\nConnection: upgrade\r\nUpgrade: ${upgrade}\r\n\r\n`
   await exchange(kept, request('h2c'), /https \/a$/)
@@ -204,7 +202,8 @@ test('a separate port has one certificate for all names, for HTTP and for TCP', 
 
 test('a service has several ports, and TCP and UDP may have the same', async () => {
   const listen = await freePort(0)
-  const [one, other] = [await datagramEcho('one'), await datagramEcho('other')]
+  const one = await datagramEcho('one')
+  const other = await datagramEcho('other')
   const both = (port: number) => {
     const udp = routeTo('dns', { kind: 'udp', listen, targets: targetsAt(port) })
     const page = routeTo('dns', { hosts: ['dns.example'], targets: web })
@@ -214,7 +213,8 @@ test('a service has several ports, and TCP and UDP may have the same', async () 
   const stream = await until(() => connected(listen), { what: 'the port' })
   await exchange(stream, 'hello', /^hello$/)
   assert.is((await fetchAt([host, shared], 'http://dns.example')).text, 'http /')
-  const [ann, bob] = [new DatagramClient(), new DatagramClient()]
+  const ann = new DatagramClient()
+  const bob = new DatagramClient()
   await until(() => ann.send('ann', listen, host) === 'one ann', { what: 'an answer' })
   await until(() => bob.send('bob', listen, host) === 'one bob', { what: 'another answer' })
   serve(both(other))

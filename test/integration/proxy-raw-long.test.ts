@@ -317,7 +317,8 @@ test('nothing follows a declined upgrade to the instance', async () => {
 })
 
 test('upgrades wait for an instance, try another, are sticky, and time out', async () => {
-  const [one, two] = [await instance(), await instance()]
+  const one = await instance()
+  const two = await instance()
   lead([])
   const first = new Peer(port).send(ask('GET /', ...offer))
   await until(() => timerOf(100), { what: 'the proxy to wait' })

@@ -173,7 +173,8 @@ test('connections to an instance that leaves are closed, a busy one after its an
 })
 
 test('a route that changes to another port of a task leaves its old connections', async () => {
-  const [other, first] = [await instance(), await instance()]
+  const other = await instance()
+  const first = await instance()
   const { client, server } = await idleConnection(first.next)
   const targets = proxy.table.get('web')?.targets.map((each) => ({ ...each, port: other.own }))
   lead([], { targets: targets ?? [] })

@@ -203,7 +203,8 @@ test('a request waits while a service has no instance', async () => {
 
 test('clients that ask for the tested version get it, and sticky ones return to their instance', async () => {
   const named = (name: string) => serve((_, response) => response.end(name))
-  const [one, two] = [await named('one'), await named('two')]
+  const one = await named('one')
+  const two = await named('two')
   lead([one.port, two.port], { header: { 'X-Beta': 'yes|true' }, tested: 2 })
   for (let i = 0; i < 3; i++) assert.is((await ask({ headers: { 'x-beta': 'yes' } })).text, 'two')
   lead([one.port, two.port], { sticky: true })

@@ -20,7 +20,8 @@ test('the jobs of a busy log wait about as long as under the reference, and the 
   timeoutMs: 180_000,
 }, () => {
   const directory = temporaryDirectory('replay')
-  const [log, chart] = [join(directory, 'a&b.swf.gz'), join(directory, 'waits.svg')]
+  const log = join(directory, 'a&b.swf.gz')
+  const chart = join(directory, 'waits.svg')
   writeFileSync(log, gzipSync(generateLog(30, 1)))
   const { status, stdout, stderr } = replay('--log', log, '--load=200', '--chart', chart, '--json')
   assert.is(status, 0, stderr)

@@ -13,7 +13,8 @@ const test = suite('restores under faults')
 const asRoot = test.skipIf(rootProblem())
 const slow = { timeoutMs: 300_000 }
 const patiently = { timeoutMs: 120_000, intervalMs: 500 }
-const [directory, disk] = [temporaryDirectory('restore-faults'), temporaryDirectory('small')]
+const directory = temporaryDirectory('restore-faults')
+const disk = temporaryDirectory('small')
 const file = join(directory, 'backup')
 let cluster: TestCluster | undefined
 let scheduler: Running | undefined

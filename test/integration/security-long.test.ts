@@ -321,7 +321,8 @@ test('clients log in to a gateway, and masters know them by that login', async (
   const logins = join(directory, 'http.json')
   const token = async (...args: string[]) =>
     (await succeeds(['security', 'token', ...args, '--file', logins])).trim()
-  const [ops, screen] = [await token('ops', '--operator'), await token('screen', '--read-only')]
+  const ops = await token('ops', '--operator')
+  const screen = await token('screen', '--read-only')
   await security('issue', 'node', 'gate')
   const options = ['--listen', '127.0.0.1:0', '--http-credentials', logins]
   const gateway = new Running(['start', '--log-format', 'json', 'gateway', ...options], {

@@ -13,7 +13,8 @@ const manual = readFileSync(resolve(import.meta.dirname, '../../docs/operate/ser
 
 let hosts: Hosts
 let [h1, h2, h3, h4, h5, h6] = [] as unknown as [Host, Host, Host, Host, Host, Host]
-let [serverToken, agentToken] = ['', '']
+let serverToken = ''
+let agentToken = ''
 test.after(() => hosts?.close())
 
 /** The other tests share the processor, so an election must not take a slow leader for dead. */

@@ -20,7 +20,8 @@ const directory = temporaryDirectory('move')
 const cluster = clusterFor(test, { agents: 2 })
 const slow = { timeoutMs: 180_000 }
 const env = () => ({ MESETA_NATS_URL: cluster().natsUrl })
-const [stopping, mayStop] = [join(directory, 'stopping'), join(directory, 'may-stop')]
+const stopping = join(directory, 'stopping')
+const mayStop = join(directory, 'may-stop')
 const backup = join(directory, 'cluster.backup')
 let scheduler: Running
 let source: string

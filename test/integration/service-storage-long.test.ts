@@ -44,7 +44,8 @@ async function maintain(): Promise<void> {
 }
 
 test('an instance finds its data after maintenance, and so does wipe', async () => {
-  const [file, seen] = [join(directory, 'db.toml'), join(directory, 'seen')]
+  const file = join(directory, 'db.toml')
+  const seen = join(directory, 'seen')
   chmodSync(directory, 0o777)
   const command = `echo start >>data/starts; cp data/starts ${seen}; exec sleep 300`
   const hasSeen = (text: string) =>
@@ -63,7 +64,8 @@ test('an instance finds its data after maintenance, and so does wipe', async () 
 })
 
 test('a saved file restores the data, and a damaged one changes nothing', async () => {
-  const [file, saved] = [join(directory, 'kept.toml'), join(directory, 'kept.tar')]
+  const file = join(directory, 'kept.toml')
+  const saved = join(directory, 'kept.tar')
   const command = 'echo start >>data/starts; exec sleep 300'
   writeFileSync(file, `[service.kept]\nstorage = "10MB"\ncommand = "${command}"\n`)
   await run('apply', '-f', file)

@@ -157,7 +157,8 @@ withImages('a command in an image reads exactly what is piped into its run', slo
 
 test('a command ends with its client, even if the client is killed', slow, async () => {
   const args = ['task', 'exec', 'web', '--', 'sh', '-c', 'echo $$; exec sleep 600']
-  const [interrupted, killed] = [new Running(args, environment()), new Running(args, environment())]
+  const interrupted = new Running(args, environment())
+  const killed = new Running(args, environment())
   await Promise.all([interrupted.says(/\d\n/), killed.says(/\d\n/)])
   interrupted.child.kill('SIGINT')
   killed.child.kill('SIGKILL')

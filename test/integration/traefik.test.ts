@@ -188,7 +188,8 @@ withTraefik('TCP has shares too, and UDP the same port', async () => {
   await provide(
     routeTo('dns', { kind: 'tcp', listen: 53, targets: weighted(ports, [45, 45, 10]), others }),
   )
-  const [client, [host, port]] = [new DatagramClient(), traefik.at('udp-53')]
+  const client = new DatagramClient()
+  const [host, port] = traefik.at('udp-53')
   // Traefik switches UDP last.
   await until(() => client.send('hi', port, host) === 'dns hi', { what: 'an answer' })
   const ask = async () => (await connect(traefik.at('tcp-53')[1], host).toArray()).join('')

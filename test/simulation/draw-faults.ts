@@ -95,7 +95,8 @@ export function drawFaults(
       faults.push({ at, forMs: Math.min(forMs, brokerMsMax), type })
     else if (type === 'route' || type === 'server') {
       const first = draw.int(servers)
-      const [from, to] = [atServers[first]!, atServers[(first + 1) % servers]!]
+      const from = atServers[first]!
+      const to = atServers[(first + 1) % servers]!
       if (type === 'route') faults.push({ at, forMs, type, from, to })
       else faults.push({ at, forMs: Math.min(forMs, moveMsMax), type, clients: from })
     } else {

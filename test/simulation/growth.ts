@@ -51,7 +51,8 @@ export class Growth {
   toJSON() {
     const [longest] = [...this.#processes.values()].sort((a, b) => b.worlds - a.worlds)
     const warm = longest?.looks.filter(({ world }) => world >= warmWorlds) ?? []
-    const [first, last] = [warm[0], warm.at(-1)]
+    const first = warm[0]
+    const last = warm.at(-1)
     if (first === undefined || last === undefined || last.world < enoughWorlds) return undefined
     return {
       worlds: last.world,

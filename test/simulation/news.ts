@@ -60,7 +60,8 @@ export class News {
   /** Undefined unless a message would bring the news. */
   #delayBetween(from: string, to: string): Delay | undefined {
     const { hosts, masters } = this.#cluster
-    const [sender, receiver] = [hosts.get(from), hosts.get(to)]
+    const sender = hosts.get(from)
+    const receiver = hosts.get(to)
     if (sender === undefined || !this.#knows(sender)) return undefined
     if (receiver === undefined || !masters.includes(receiver)) return undefined
     return this.#knows(receiver) ? undefined : this.#delayFor(receiver)

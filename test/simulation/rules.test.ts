@@ -224,7 +224,8 @@ test('events go to the newest stream, offers to one instance, and an ended frame
     'M2',
   )
   const history = new History(() => undefined)
-  const [one, other] = [{}, {}]
+  const one = {}
+  const other = {}
   const offer = { id: { value: 'O' } } as Offer
   history.offered('F', one, [offer])
   history.offered('F', one, [offer])
@@ -240,7 +241,8 @@ test('events go to the newest stream, offers to one instance, and an ended frame
 })
 
 test('a task ends once, though a former instance may not have heard of it', () => {
-  const [former, present] = [{}, {}]
+  const former = {}
+  const present = {}
   const task = { id: 'T', framework: 'F', agentId: 'a', cpus: 1, mem: 1, port: undefined }
   const uuid = new Uint8Array(16)
   const gone = { task_id: { value: 'T' }, state: 'TASK_GONE_BY_OPERATOR' } as TaskStatus
@@ -263,7 +265,8 @@ test('a running task does not start again, though an old status may be repeated'
   const instance = {}
   const status = (state: string, number: number) =>
     ({ task_id: { value: 'T' }, state, uuid: new Uint8Array(16).fill(number) }) as TaskStatus
-  const [starting, running] = [status('TASK_STARTING', 1), status('TASK_RUNNING', 2)]
+  const starting = status('TASK_STARTING', 1)
+  const running = status('TASK_RUNNING', 2)
   const hears = (...statuses: TaskStatus[]) => {
     const history = new History(() => undefined)
     history.launched({ id: 'T', framework: 'F', agentId: 'a', cpus: 1, mem: 1, port: undefined })

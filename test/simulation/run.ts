@@ -286,7 +286,8 @@ async function phases(cluster: Cluster, progress: Progress, untilMs: number): Pr
 
 /** Returns a function that reports the number of messages in a simulated minute since. */
 function meter({ broker, clock }: Cluster): () => number {
-  const [published, sinceMs] = [broker.stats().published, clock.monotonic()]
+  const published = broker.stats().published
+  const sinceMs = clock.monotonic()
   return () => ((broker.stats().published - published) / (clock.monotonic() - sinceMs)) * 60_000
 }
 

@@ -15,7 +15,8 @@ const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-n
 /** Keeps all files in the directory. Requires the program `openssl`. */
 export function certificateAuthority(directory: string): Authority {
   const run = (args: readonly string[]) => execFileSync('openssl', args, { stdio: 'pipe' })
-  const [caFile, caKey] = [join(directory, 'ca.pem'), join(directory, 'ca-key.pem')]
+  const caFile = join(directory, 'ca.pem')
+  const caKey = join(directory, 'ca-key.pem')
   const self = ['-x509', '-days', '2', '-subj', '/CN=authority of a test']
   run(['req', ...self, ...newKey, '-keyout', caKey, '-out', caFile])
   let count = 0
@@ -23,7 +24,9 @@ export function certificateAuthority(directory: string): Authority {
     caFile,
     issue(names, days = 2) {
       const base = join(directory, `server-${count++}`)
-      const [certFile, keyFile, request] = [`${base}.pem`, `${base}-key.pem`, `${base}.csr`]
+      const certFile = `${base}.pem`
+      const keyFile = `${base}-key.pem`
+      const request = `${base}.csr`
       run(['req', '-subj', '/CN=server of a test', ...newKey, '-keyout', keyFile, '-out', request])
       writeFileSync(`${base}.ext`, `subjectAltName=${names}\n`)
       const signed = ['-CA', caFile, '-CAkey', caKey, '-CAcreateserial', '-days', String(days)]

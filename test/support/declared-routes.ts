@@ -27,7 +27,8 @@ const partsOf = (rows: readonly table.RouteRow[]) =>
 
 export function assertRowsOfGateway(): void {
   const withOwnRows = ['/api/v1', '/api/v1/scheduler', '/agents', '/v2']
-  const [ofMaster, ofAgent] = [partsOf(table.masterRouteRows), partsOf(table.agentRouteRows)]
+  const ofMaster = partsOf(table.masterRouteRows)
+  const ofAgent = partsOf(table.agentRouteRows)
   const paths = [...ofMaster, ...ofAgent].map(({ path }) => path)
   assertRows('paths', [...knownPaths, ...v0Paths], [...withOwnRows, ...paths])
   const changes = ofMaster.map(({ method, path }) => `${method} ${path}`)

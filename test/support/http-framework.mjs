@@ -5,7 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 const url = `http://${process.env.MESOS_MASTER}/api/v1/scheduler`
 const resources = ['cpus', 'mem'].map((name) => ({ name, type: 'SCALAR', scalar: { value: 1 } }))
 const framework_id = { value: 'http' }
-let [streamId, task] = []
+let streamId
+let task
 
 function call(type, body) {
   const stream = type !== 'SUBSCRIBE' && { 'mesos-stream-id': streamId }

@@ -16,8 +16,13 @@ const changesBrokers = !makes('never changes brokers') && !makes('never pings')
 const tasks = new Map()
 const offers = new Map()
 const acknowledged = new Set()
-let [id, missing, ends] = [{ value: makes('forgets its id') ? randomUUID() : 'mistaken' }, 3, 0]
-let [stream_id, firstStream, isSubscribing, early] = [undefined, undefined, false, []]
+let id = { value: makes('forgets its id') ? randomUUID() : 'mistaken' }
+let missing = 3
+let ends = 0
+let stream_id
+let firstStream
+let isSubscribing = false
+let early = []
 let heardMs = 0
 
 const subject = () => `meseta.framework.${id.value}.call`

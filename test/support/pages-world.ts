@@ -87,10 +87,8 @@ function worldState({ agents, tasks, name = '' }: WorldOptions, nowMs: number): 
       const message = state === 'TASK_FAILED' ? 'Command exited with status 3' : ''
       statuses.push(status(begunMs + random.int(60_000) + 900, state, { labels: exit, message }))
     }
-    const [cpus, mem] = [
-      [0.5, 1, 2, 4][random.int(4)] ?? 1,
-      [256, 1024, 2048][random.int(3)] ?? 256,
-    ]
+    const cpus = [0.5, 1, 2, 4][random.int(4)] ?? 1
+    const mem = [256, 1024, 2048][random.int(3)] ?? 256
     if (state === 'TASK_RUNNING') {
       for (const sum of [used[agent]!, ofFrameworks[framework]!]) {
         sum.cpus += cpus
@@ -371,7 +369,9 @@ function rolesAt(sample: number, prefix: string): Role[] {
 function historyOf(state: MasterState, prefix: string, nowMs: number): History {
   const history = new History()
   const random = stream('history')
-  let [made, updates, finished] = [0, 0, 0]
+  let made = 0
+  let updates = 0
+  let finished = 0
   for (let index = 0; index < 720; index++) {
     made += 600 + random.int(500)
     updates += 200 + random.int(300)

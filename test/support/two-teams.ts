@@ -21,7 +21,8 @@ export async function cluster(
     (subject: string) =>
     (login: string | undefined, type: string, fields: object = {}) =>
       w.request(`meseta.${subject}.call`, { type, [type.toLowerCase()]: fields }, login)
-  const [work, master] = [send('work'), send('master')]
+  const work = send('work')
+  const master = send('master')
   const admin = async (type: string, fields: object) => {
     assert.is((await master(undefined, type, fields)).error, undefined)
     await w.world.advance(2000)

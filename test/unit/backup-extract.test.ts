@@ -32,7 +32,8 @@ const { signal } = new AbortController()
 
 async function backupWith(source: string, frames: readonly Uint8Array[]) {
   const directory = temporaryDirectory('extract')
-  const [path, output] = [join(directory, 'backup'), join(directory, 'output')]
+  const path = join(directory, 'backup')
+  const output = join(directory, 'output')
   const draft = new Draft(path)
   const section = await draft.add(async (writer) => {
     for (const frame of frames) writer.write(frame)
@@ -66,7 +67,8 @@ test('a dump comes out as it was printed, in a file that only its owner reads', 
 
 test('a dump that is damaged at its end gives no byte, and replaces no file', async () => {
   const { directory, path, output, section, extract, toFile } = await backupWith('dump', rows)
-  const [whole, last] = [fs.readFileSync(path), section.start + section.length - 1]
+  const whole = fs.readFileSync(path)
+  const last = section.start + section.length - 1
   fs.writeFileSync(path, whole.with(last, whole[last]! ^ 1))
   fs.writeFileSync(output, 'mine')
   const first = extract((extraction) => extractToStream(extraction).next())
@@ -149,7 +151,8 @@ async function connect({ world }) {
 
 test('a copy of a removed service gets the files that the scheduler has deleted', async () => {
   const { w, save } = await start()
-  const [client, directory] = [await connect(w), temporaryDirectory('source')]
+  const client = await connect(w)
+  const directory = temporaryDirectory('source')
   const db = { command: 'true', count: 0, storage: 10, files: { conf: './work.json' } }
   fs.writeFileSync(join(directory, 'work.json'), JSON.stringify({ service: { db } }))
   const sent = await packFiles(readWork([join(directory, 'work.json')]))
@@ -185,7 +188,8 @@ test('an interrupted restore of a dump says that its copy stays, and may start e
 test('an extracted document brings its files, also in a role and at their limit', async () => {
   const { w, save } = await start()
   const client = await connect(w)
-  const [source, elsewhere] = [temporaryDirectory('source'), temporaryDirectory('elsewhere')]
+  const source = temporaryDirectory('source')
+  const elsewhere = temporaryDirectory('elsewhere')
   fs.writeFileSync(join(source, 'large'), randomBytes(7 * 2 ** 20))
   fs.writeFileSync(join(source, 'small'), 'text')
   const web = { command: 'true', user: 'web', count: 0, files: { large: './large' } }
@@ -217,7 +221,8 @@ test('an extracted document brings its files, also in a role and at their limit'
 })
 
 test('of a record in pieces, only the confirmed ones count', () => {
-  const [parts, stored] = [new Parts(), new Map<string, Uint8Array>()]
+  const parts = new Parts()
+  const stored = new Map<string, Uint8Array>()
   const write = (command: string, isConfirmed: boolean) => {
     const versions = [{ number: 1, template: { command } }]
     const record = { document: {}, count: 1, target: 1, padding: 'x'.repeat(600_000), versions }

@@ -43,7 +43,8 @@ test('the status may be wrong for a while after the truth changes, or after its 
     })
     return wrongStatusIn(answers.map(sample), 30_000)
   }
-  const [right, wrong] = [(at) => [at, true], (at) => [at, false]]
+  const right = (at) => [at, true]
+  const wrong = (at) => [at, false]
   assert.equal(wrongIn(100_000, [wrong(129), right(135), wrong(160)]), [])
   assert.equal(wrongIn(100_000, [wrong(131), wrong(140)]), [
     'cut: the status was wrong for 40 s, and said: healthy',

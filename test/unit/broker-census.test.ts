@@ -17,18 +17,22 @@ function reaches(own, visited, siblings = []) {
 }
 
 test('a broker with several addresses counts once, whether they can be reached or not', () => {
-  const [a, b, c] = [broker('a', 'a1 b1'), broker('b', 'b1 a1'), broker('c', 'c1 c2 c3')]
+  const a = broker('a', 'a1 b1')
+  const b = broker('b', 'b1 a1')
+  const c = broker('c', 'c1 c2 c3')
   assert.equal(reaches(a, { b1: b, c1: c, c2: c }), [2, 2, 1])
   assert.equal(reaches(c, { a1: a, b1: b, c2: c }), [1, 2, 2])
 })
 
 test('an address that every host has is not a route', () => {
-  const [a, b] = [broker('a', 'a1 bridge b1'), broker('b', 'b1 bridge a1')]
+  const a = broker('a', 'a1 bridge b1')
+  const b = broker('b', 'b1 bridge a1')
   assert.equal(reaches(broker('c', 'c1 bridge'), { a1: a, bridge: a, b1: b }), [1, 2, 2])
 })
 
 test('a broker that the client cannot reach counts once if its route was seen to close', () => {
-  const [own, b] = [broker('a', 'a1 a2'), broker('b', 'b1 b2 c1 c2')]
+  const own = broker('a', 'a1 a2')
+  const b = broker('b', 'b1 b2 c1 c2')
   const lost = ['b1 b2', 'c1 c2'].map((addresses) => addresses.split(' '))
   assert.equal(reaches(own, { b1: b }, lost), [1, 2])
   assert.equal(reaches(own, { b1: broker('b', 'b1 b2') }, lost), [1, 1])

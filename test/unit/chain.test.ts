@@ -7,7 +7,9 @@ const test = suite('chain')
 test('a chain holds what a set would hold, in the same order, even if links are removed twice', async () => {
   await fc.assert(
     fc.property(fc.array(fc.option(fc.nat(), { freq: 2 }), { size: 'medium' }), (steps) => {
-      const [chain, model, links] = [new Chain(), new Set(), []]
+      const chain = new Chain()
+      const model = new Set()
+      const links = []
       for (const step of steps) {
         if (step === null || links.length === 0) {
           model.add(links.length)

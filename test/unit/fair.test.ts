@@ -34,7 +34,8 @@ test('when one owner has all slots, another still gets its part', () => {
   const slots = new Slots(6)
   const takeAll = (owner: string) =>
     Array.from({ length: 10 }, () => slots.take({ owner, parts: 3 })).filter(Boolean)
-  const [a, b] = [takeAll('a'), takeAll('b')]
+  const a = takeAll('a')
+  const b = takeAll('b')
   assert.equal([a.length, b.length], [6, 2])
   for (const free of a) free!()
   assert.is(takeAll('b').length, 4)

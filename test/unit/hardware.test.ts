@@ -53,7 +53,8 @@ const random = { addr_assign_type: '1' }
 const wifi = { 'phy80211/name': 'phy0' }
 const bonded = (number: number) =>
   card(9, { addr_assign_type: '3', 'bonding_slave/perm_hwaddr': virtual(number).address })
-const [one, two] = ['00112233-4455-6677-8899-aabbccddeeff', '12345678-1234-5678-9abc-123456789abc']
+const one = '00112233-4455-6677-8899-aabbccddeeff'
+const two = '12345678-1234-5678-9abc-123456789abc'
 const placeholder = '03000200-0400-0500-0006-000700080009'
 const wsl = { 'proc/sys/kernel/osrelease': '5.15.0-microsoft-standard-WSL2' }
 const serial = (text: string) => ({ 'sys/firmware/devicetree/base/serial-number': `${text}\0` })

@@ -8,7 +8,8 @@ const test = suite('sorted names')
 
 test('it lists like a sorted array from any name, while it grows to many runs and empties again', () => {
   const draw = stream(testSeed, 'names')
-  const [names, model] = [new SortedNames(), new Set<string>()]
+  const names = new SortedNames()
+  const model = new Set<string>()
   const drawName = () => `${['', 'é', '😀', '\uffff'][draw.int(4)]}${draw.int(2_000)}`
   const compare = () => {
     const sorted = [...model].sort()

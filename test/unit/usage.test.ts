@@ -28,7 +28,8 @@ const rowsIn = (contents: Contents) => savedUsage(contents).flatMap(({ rows }) =
 const total = (rows: UsageRow[]) => rows.reduce((sum, { cpu_secs }) => sum + cpu_secs, 0)
 
 test('a batch counts once, also for a leader that has read it from the log', () => {
-  const [first, second] = [emptyContents(), emptyContents()]
+  const first = emptyContents()
+  const second = emptyContents()
   const entry = encodeEntry(1, count(first, 1, [row()]))
   assert.equal((unpack(entry) as { changes: unknown }).changes, [], 'earlier masters see nothing')
   assert.ok(readEntry(second, entry, new Map()).ok)
@@ -67,7 +68,8 @@ test('400 days are kept, and a clock that is years ahead costs one of them', () 
 })
 
 test('a restore adds to what is counted, and can be repeated', () => {
-  const [lost, fresh] = [emptyContents(), emptyContents()]
+  const lost = emptyContents()
+  const fresh = emptyContents()
   count(lost, 1, [row({ cpu_secs: 10 })])
   const saved = savedUsage(lost)
   count(lost, 2, [row()])

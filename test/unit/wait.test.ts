@@ -28,7 +28,8 @@ test('until reports what it waited for, and why the last attempt failed', async 
 })
 
 test('each temporary directory is new and empty', () => {
-  const [one, other] = [temporaryDirectory(), temporaryDirectory()]
+  const one = temporaryDirectory()
+  const other = temporaryDirectory()
   assert.is.not(one, other)
   assert.ok(existsSync(one))
   rmSync(one, { recursive: true })

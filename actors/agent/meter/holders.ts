@@ -101,7 +101,8 @@ function credit(meter: Meter, holder: Holder, seconds: number, cpu = 0, cx: Cont
   if (seconds + used === 0) return
   const toMs = timeOfDay(meter, cx)
   const fromMs = toMs - Math.min(seconds * 1000, DAYS_MAX * DAY_MS)
-  const [first, last] = [dayOf(fromMs), dayOf(toMs)]
+  const first = dayOf(fromMs)
+  const last = dayOf(toMs)
   for (let day = first; day <= last; day++) {
     const withinMs = Math.min(toMs, (day + 1) * DAY_MS) - Math.max(fromMs, day * DAY_MS)
     const part = first === last ? 1 : withinMs / (toMs - fromMs)

@@ -134,7 +134,8 @@ function answerOf(part: FilePart, ended: boolean, format: Format): Answer {
   if (format === 'json') return ok(encode({ type, follow_file: { ...part, ended } }, format))
   // Built by hand, because the data is then copied once instead of five times.
   const { data, ...rest } = part
-  const [fields, bin32] = [encodeFields({ ...rest, ended }), new Uint8Array(5)]
+  const fields = encodeFields({ ...rest, ended })
+  const bin32 = new Uint8Array(5)
   bin32[0] = 0xc6
   new DataView(bin32.buffer).setUint32(1, data.length)
   const map = (count: number) => Uint8Array.of(0x80 | count)

@@ -48,7 +48,8 @@ export async function swapSnapshots(
   const due = []
   for (const path of paths) {
     const folder = snapshotsOf(workDir, path)
-    const [taken, kept] = [`${folder}/${take}`, `${folder}/${keep}`]
+    const taken = `${folder}/${take}`
+    const kept = `${folder}/${keep}`
     if (await exists(disk, taken)) due.push({ path, taken, kept })
     else if (!if_exists && !(await exists(disk, kept)))
       throw new Error(`the snapshot ${taken} is missing`)

@@ -29,19 +29,23 @@ export function differenceOf(
   const rule = isAdditive ? '; it can only gain them' : ''
   const configured = ({ resources: list = [] }: AgentInfo) =>
     resources(list.filter((resource) => !measured.has(resource.name) && !isPortZero(resource)))
-  const [had, has] = [configured(before), configured(now)]
-  const [hadText, hasText] = [formatResources(had), formatResources(has)]
+  const had = configured(before)
+  const has = configured(now)
+  const hadText = formatResources(had)
+  const hasText = formatResources(has)
   const isSame = hadText.replaceAll(' ', '') === hasText.replaceAll(' ', '')
   if (!isSame && !(isAdditive && contains(has, had)))
     return `its resources changed from ${hadText} to ${hasText}${rule}`
   const given = ({ attributes = [] }: AgentInfo) =>
     attributes.filter(({ name }) => !measured.has(name))
-  const [oldAttributes, newAttributes] = [given(before), given(now)]
+  const oldAttributes = given(before)
+  const newAttributes = given(now)
   const areKept = isAdditive ? keepsAttributes : equalAttributes
   if (!areKept(oldAttributes.map(withoutSpaces), newAttributes.map(withoutSpaces))) {
     return `its attributes changed from '${formatAttributes(oldAttributes)}' to '${formatAttributes(newAttributes)}'${rule}`
   }
-  const [was, is] = [formatFaultDomain(before.domain), formatFaultDomain(now.domain)]
+  const was = formatFaultDomain(before.domain)
+  const is = formatFaultDomain(now.domain)
   if (was !== is) return `its fault domain changed from '${was}' to '${is}'`
   return undefined
 }

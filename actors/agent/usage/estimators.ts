@@ -39,7 +39,8 @@ export function usageEstimator(headroom: number): ResourceEstimator {
     name: 'usage',
     estimate({ host, total, allocated }) {
       if (host === undefined) return []
-      const [all, held] = [quantitiesOf(total), quantitiesOf(allocated)]
+      const all = quantitiesOf(total)
+      const held = quantitiesOf(allocated)
       const busy = { cpus: host.cpus * 1000, mem: host.memMb * 1000 }
       return (['cpus', 'mem'] as const).flatMap((name) => {
         const idle = (held.get(name) ?? 0) - busy[name] - headroom * (all.get(name) ?? 0)

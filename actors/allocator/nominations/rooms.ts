@@ -278,7 +278,8 @@ function moveTo(
       if (there !== undefined && !hasPlaceForMore(cluster, there)) return
       const from = nomination.rooms.findLast(lacksPlace)
       if (from === undefined) break
-      const [{ progressMs }, places] = [nomination, placesOf(nomination)]
+      const { progressMs } = nomination
+      const places = placesOf(nomination)
       if (--from.tasks === 0) removeRoom(cluster, from, nowMs)
       const to = there ?? addRoom(cluster, nomination, agent, 0)
       to.tasks++

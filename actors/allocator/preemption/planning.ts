@@ -85,7 +85,8 @@ export class Planner {
   }
 
   *#planEach(wanted: number, most: number): Generator<void, PlanningResult> {
-    const [projection, demand] = [this.#projection, this.#demand]
+    const projection = this.#projection
+    const demand = this.#demand
     const plans: PlannedRoom[][] = []
     for (let left = wanted; left > 0 && plans.length < most;) {
       const entitlement = entitlementOf(this.#preemption, projection, demand, left)
@@ -102,7 +103,8 @@ export class Planner {
   }
 
   *#planGang(wanted: number): Generator<void, PlanningResult> {
-    const [projection, demand] = [this.#projection, this.#demand]
+    const projection = this.#projection
+    const demand = this.#demand
     const entitlement = entitlementOf(this.#preemption, projection, demand, wanted)
     if (typeof entitlement === 'string') return { plans: [], obstacle: entitlement }
     const { basis } = entitlement
@@ -198,7 +200,8 @@ export class Planner {
     if (found === undefined) return undefined
     const { victims } = found
     const isValid = (search: VictimSearch) => search.fitsWith(victims) && search.mayTake(victims)
-    let [low, high] = [least, found.places]
+    let low = least
+    let high = found.places
     while (low < high) {
       const middle = Math.ceil((low + high) / 2)
       if (this.#withSearch(view, basis, middle, isValid)) low = middle
@@ -214,7 +217,8 @@ export class Planner {
     tasks: number,
     use: (search: VictimSearch) => T,
   ): T {
-    const [projection, demand] = [this.#projection, this.#demand]
+    const projection = this.#projection
+    const demand = this.#demand
     // All tasks of a gang have been promised before.
     const promised = demand.together ? 0 : tasks
     projection.promise(demand, promised)

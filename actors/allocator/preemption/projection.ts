@@ -233,7 +233,8 @@ export class Projection {
       if (depth < 0 || client.agents.size === 0) continue
       const { quota } = client
       const isAbove = quota?.guarantees.some((amount, i) => amount < quota.consumed[i]!) ?? true
-      const [mine, theirs] = [own[depth]!, path[depth]!]
+      const mine = own[depth]!
+      const theirs = path[depth]!
       const isDonor =
         basis === 'guarantee'
           ? depth === 0 && (isAbove || theirs.offered.some((amount) => amount > 0))
@@ -259,7 +260,8 @@ export class Projection {
     basis: Basis,
     contested: readonly number[],
   ): boolean {
-    const [own, path] = [this.#paths.get(preemptor), this.#paths.get(victim)]
+    const own = this.#paths.get(preemptor)
+    const path = this.#paths.get(victim)
     if (own === undefined || path === undefined) return false
     const depth = partingOf(own, path)
     if (depth < 0 || !this.#keepsGuarantee(victim, lost.plain, contested)) return false

@@ -125,7 +125,8 @@ function quotaGauges(
 ): Record<string, number> {
   const gauges: Record<string, number> = {}
   for (const [number, amount] of consumed.entries()) {
-    const [guarantee, limit] = [guarantees[number]!, limits[number]!]
+    const guarantee = guarantees[number]!
+    const limit = limits[number]!
     if (guarantee === 0 && limit === Number.POSITIVE_INFINITY) continue
     const prefix = `allocator/mesos/quota/roles/${role}/resources/${names.name(number)}`
     if (guarantee > 0) gauges[`${prefix}/guarantee`] = guarantee / 1000

@@ -199,9 +199,11 @@ export class ShareTree {
   isAhead(leaf: number, other: number, gain = 0): boolean {
     const pathOf = (node: ShareNode | undefined): ShareNode[] =>
       node === undefined ? [] : [...pathOf(node.parent), node]
-    const [own, theirs] = [pathOf(this.#nodes[leaf]), pathOf(this.#nodes[other])]
+    const own = pathOf(this.#nodes[leaf])
+    const theirs = pathOf(this.#nodes[other])
     const depth = own.findIndex((node, at) => node !== theirs[at])
-    const [first, second] = [own[depth], theirs[depth]]
+    const first = own[depth]
+    const second = theirs[depth]
     if (first === undefined || second === undefined) return false
     const policy = this.#policy
     const keysOf = (node: ShareNode, more: number): [rank: number, tie: number] => {
@@ -209,7 +211,8 @@ export class ShareTree {
       if (policy.order === 'drawn') return [share / node.weight, 0]
       return [policy.rank(share, node.weight), policy.tie?.(share, node.weight) ?? 0]
     }
-    const [[rank, tie], [otherRank, otherTie]] = [keysOf(first, 0), keysOf(second, gain)]
+    const [rank, tie] = keysOf(first, 0)
+    const [otherRank, otherTie] = keysOf(second, gain)
     return (rank - otherRank || tie - otherTie) < 0
   }
 

@@ -27,7 +27,8 @@ export async function runCheck(
   if (printed === undefined) return execInContainer(run, name, plain, ports, signal)
   const record = recordOf(run, name)
   const folder = `${record}.log`
-  const [stdoutPath, stderrPath] = [`${folder}/stdout`, `${folder}/stderr`]
+  const stdoutPath = `${folder}/stdout`
+  const stderrPath = `${folder}/stderr`
   const options = async () => {
     const given = await plain()
     await ports.disk.removeTree(record + pipeSuffixes.directory)

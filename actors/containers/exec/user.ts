@@ -14,7 +14,8 @@ export async function execUserOf(
   disk: Disk,
 ): Promise<ExecUser> {
   if (inImage === undefined) return ids ?? { uid: 0, gid: 0, groups: [0] }
-  const [passwd, group] = [await textIn('passwd', run, disk), await textIn('group', run, disk)]
+  const passwd = await textIn('passwd', run, disk)
+  const group = await textIn('group', run, disk)
   // The rules have only allowed this name, to which the container could give any id.
   const mayBeRoot = /^(?:root$|root:|0:)/.test(inImage.name)
   return chosenUser({ ...inImage, mayBeRoot }, { accounts: { passwd, group } })

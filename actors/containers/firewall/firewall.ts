@@ -198,7 +198,8 @@ export class Firewall implements HostFirewall {
 
   async #readNeeds(): Promise<void> {
     const { disk, host } = this.#ports
-    const [known, bootId] = [this.#needs, await host.bootId()]
+    const known = this.#needs
+    const bootId = await host.bootId()
     this.#needs = new Map()
     for (const name of await disk.list(this.directory)) {
       if (!name.startsWith(needsPrefix)) continue

@@ -73,7 +73,8 @@ function rulesOf(openings: Openings, family: string): Rule[] {
 function allRulesOf({ bridges, range, closesAddresses }: Openings): Rule[] {
   const state = '-m conntrack --ctstate'
   return bridges.flatMap(({ device, masqueraded, isClosed }): Rule[] => {
-    const [from, to] = [`iifname "${device}"`, `oifname "${device}"`]
+    const from = `iifname "${device}"`
+    const to = `oifname "${device}"`
     const names: Rule[] = [
       ['INPUT', `-i ${device} -d ${range} -j ACCEPT`, `${from} ip daddr ${range} accept`],
       ['INPUT', `-i ${device} ${state} DNAT -j ACCEPT`, `${from} ct status dnat accept`],

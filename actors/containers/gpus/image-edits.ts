@@ -75,7 +75,8 @@ async function merge(
     for (const pair of edits.env ?? [])
       env[pair.slice(0, pair.indexOf('='))] = pair.slice(pair.indexOf('=') + 1)
     for (const node of edits.deviceNodes ?? []) {
-      const [source, destination] = [hostPathOf(node), node.path]
+      const source = hostPathOf(node)
+      const destination = node.path
       const device = await deviceOf(node, disk)
       if (device !== undefined) devices.set(destination, device)
       else if (await disk.stat(source))

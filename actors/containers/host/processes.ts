@@ -30,7 +30,8 @@ const freshMs = 100
 const tables = new WeakMap<Disk, Table>()
 
 function originsOf(ports: Ports): Table['origins'] {
-  const [before, atMs] = [tables.get(ports.disk), ports.clock.monotonic()]
+  const before = tables.get(ports.disk)
+  const atMs = ports.clock.monotonic()
   if (before !== undefined && atMs - before.atMs < freshMs) return before.origins
   const known = before?.origins.catch(() => undefined) ?? Promise.resolve(undefined)
   const origins = known.then((found) => readOrigins(found ?? new Map(), ports))

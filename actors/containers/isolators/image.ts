@@ -172,7 +172,8 @@ async function findOrPull(
   const request = { ...requestOf(wanted, context), container }
   const { store, path, team } = request
   const known = await cacheFile(store, path, ports.disk, scopesOf(request)[0])
-  const [fresh, policy] = [wanted.cached === false, wanted.pull_policy]
+  const fresh = wanted.cached === false
+  const policy = wanted.pull_policy
   const key = [known, team, request.digest, fresh, policy].join()
   const isRemote = !isAbsolute(path)
   for (let sought = fresh ? undefined : request; ;) {

@@ -169,11 +169,9 @@ export function limitsConfigOf(
   const cpus = (scalarMillis(given, 'cpus') ?? 0) / 1000
   const memMb = (scalarMillis(given, 'mem') ?? 0) / 1000
   const hasRevocableCpus = given.some((each) => each.name === 'cpus' && isRevocable(each))
-  const [cpusMax, memMaxMb, pidsMax] = [
-    amountOf(asked.cpus) ?? (always.cap ? cpus : undefined),
-    amountOf(asked.mem) ?? (always.memory ? memMb : undefined),
-    amountOf(asked.pids) ?? (always.processes || undefined),
-  ]
+  const cpusMax = amountOf(asked.cpus) ?? (always.cap ? cpus : undefined)
+  const memMaxMb = amountOf(asked.mem) ?? (always.memory ? memMb : undefined)
+  const pidsMax = amountOf(asked.pids) ?? (always.processes || undefined)
   const weighs = always.cpu || asked.cpus !== undefined
   const quota = String(Math.max(quotaMinUs, Math.round(periodUs * (cpusMax ?? 0))))
   const isCapped = cpusMax !== undefined && Number.isFinite(cpusMax)

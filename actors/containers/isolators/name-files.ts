@@ -40,7 +40,8 @@ export const nameFiles: Isolator<NameFilesConfig> = {
     const mounts: Mount[] = []
     const isReadOnly = !hasImage || linux_info?.read_only === true
     const write = async (name: string, text: string) => {
-      const [source, target] = [`${setupPath(run)}/${name}`, `/etc/${name}`]
+      const source = `${setupPath(run)}/${name}`
+      const target = `/etc/${name}`
       // A mount needs a file to cover.
       if (!hasImage && !(await isFile(target, ports.disk))) return
       await writeText(ports.disk, source, text, 0o644)

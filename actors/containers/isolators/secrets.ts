@@ -33,7 +33,8 @@ export interface SecretsConfig {
 export const secrets: Isolator<SecretsConfig> = {
   name: 'secrets',
   plan(containerConfig) {
-    const [variables, files] = [variablesOf(containerConfig), filesOf(containerConfig)]
+    const variables = variablesOf(containerConfig)
+    const files = filesOf(containerConfig)
     for (const [what, secret] of [...variables, ...files]) {
       const problem = problemOf(secret)
       if (problem !== undefined) return err(`the secret for ${what}: ${problem}`)

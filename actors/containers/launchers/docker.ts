@@ -164,7 +164,8 @@ export async function awaitDockerStart(
     isOver = true
   })
   for (;;) {
-    const [wasOver, state] = [isOver, await dockerState(run, ports)]
+    const wasOver = isOver
+    const state = await dockerState(run, ports)
     if (state !== undefined) return dockerNetworks(state)
     if (wasOver) break
     await pause(ports)

@@ -158,10 +158,14 @@ export class Placement {
   /** The host with the highest weight for this entity, whether or not that host is silent. */
   hostOf(address: EntityAddress, hosts = this.hostsOf(address.entity)): Host | undefined {
     const hash = crc32(nameOf(address))
-    let [best, highest]: [Host | undefined, number] = [undefined, -1]
+    let best: Host | undefined
+    let highest = -1
     for (const host of hosts) {
       const weight = mix(hash ^ host.seed)
-      if (weight > highest) [best, highest] = [host, weight]
+      if (weight > highest) {
+        best = host
+        highest = weight
+      }
     }
     return best
   }

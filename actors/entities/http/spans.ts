@@ -26,7 +26,8 @@ export async function traceRequest(
   paths: Paths,
   answer: () => Promise<Response>,
 ): Promise<Response> {
-  const [active, given] = [tracer.active(), tracer.extract(request.headers)]
+  const active = tracer.active()
+  const given = tracer.extract(request.headers)
   // `active` is the span that this code runs in, and `given` is the parent that the headers name.
   // If `active` is in the request's trace, or the headers name no trace, an instrumented HTTP
   // server has made the server span already. The new span is then an internal child of `active`.

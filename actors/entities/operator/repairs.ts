@@ -253,7 +253,8 @@ async function releaseAll(
   progress: Progress,
 ): Promise<void> {
   for await (const messages of messagesAt(service.state, names)) {
-    const [change, outcome] = [new Change(0), outcomeOf()]
+    const change = new Change(0)
+    const outcome = outcomeOf()
     for (const message of messages) release(message, outcome, change)
     const { conflicts } = await service.state.ask(CommitVariables, change.request)
     if (conflicts.includes(RESTORING))

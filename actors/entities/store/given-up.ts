@@ -122,7 +122,8 @@ export function isKept(name: string, types: ReadonlyMap<string, Hosted>): boolea
  * @param names the given-up messages of one type, oldest first
  */
 export function beyondReserve(names: readonly string[], countMax: number): string[] {
-  let [count, bytes] = [0, 0]
+  let count = 0
+  let bytes = 0
   const last = names.findLastIndex((name) => {
     bytes += parseGivenUp(name).bytes
     return ++count > countMax || bytes > RESERVED_BYTES

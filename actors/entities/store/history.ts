@@ -85,7 +85,8 @@ export function appended(history: StoredHistory, entry: Entry, lengthMax: number
   const roomBytes = ENTRY_BYTES_MAX - added.length
   let { length, dropped } = history
   // `start` becomes the offset of the first kept entry, and `last` that of the last dropped entry.
-  let [start, last] = [0, -1]
+  let start = 0
+  let last = -1
   while (start < entries.length && (length >= lengthMax || entries.length - start > roomBytes)) {
     last = start
     start = endOf(entries, start)

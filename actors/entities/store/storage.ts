@@ -215,7 +215,8 @@ export class Storage {
    */
   #nextBatch(): Commit[] {
     const batch: Commit[] = []
-    let [bytes, names] = [0, 0]
+    let bytes = 0
+    let names = 0
     while (this.#batch.length + this.#offered.size > 0) {
       const commit = this.#batch.shift() ?? this.#offered.shift()?.()
       if (commit === undefined) continue

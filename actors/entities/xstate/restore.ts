@@ -205,7 +205,8 @@ function restoreTimers(tree: Tree): void {
   for (const [actor, path] of pathsOf(tree)) byPath.set(path, actor)
   const find = (path?: string) => (path?.[0] === '#' ? tree.find(path.slice(1)) : byPath.get(path))
   for (const timer of tree.turn.timers) {
-    const [source, target] = [find(timer.source), find(timer.target)]
+    const source = find(timer.source)
+    const target = find(timer.target)
     if (source && target) tree.scheduler.all.add({ timer, source, target })
   }
 }

@@ -91,7 +91,8 @@ export class Executors {
 
   /** The container of an executor, which HTTP calls do not name. */
   async #find(call: Call): Promise<ExecutorSubscription> {
-    const [framework, executor] = [call.framework_id.value, call.executor_id.value]
+    const framework = call.framework_id.value
+    const executor = call.executor_id.value
     const { get_containers } = await agentCaller(this.#agent, this.#context)(GetContainers, {})
     const container = get_containers.containers.find(
       (each) => each.framework_id?.value === framework && each.executor_id?.value === executor,

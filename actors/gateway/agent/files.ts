@@ -17,7 +17,8 @@ export function sandboxFiles(agent: string, context: GatewayContext): Omit<Files
 }
 
 export function agentFiles(agent: string, context: GatewayContext): Files {
-  const [sandboxes, log] = [sandboxFiles(agent, context), agentLogFiles(agent, context)]
+  const sandboxes = sandboxFiles(agent, context)
+  const log = agentLogFiles(agent, context)
   return {
     log: agentLog,
     list: sandboxes.list,

@@ -120,6 +120,7 @@ function handlersOf(agent: string, context: GatewayContext): AgentHandlers {
 }
 
 function idsOf({ framework_id, executor_id, executor_name = '' }: Partial<ContainerState>) {
-  const [framework, executor] = [framework_id?.value ?? '', executor_id?.value ?? '']
+  const framework = framework_id?.value ?? ''
+  const executor = executor_id?.value ?? ''
   return { framework_id: framework, executor_id: executor, executor_name, source: executor }
 }

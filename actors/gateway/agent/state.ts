@@ -132,7 +132,8 @@ function executorsOf(sources: {
     entryOf(found, container, () => ({ framework, executor, container, ...noTasks() }))
   const running = new Map<string, string>()
   for (const { framework_id, executor_id, container_id } of containers) {
-    const [framework = '', executor = ''] = [framework_id?.value, executor_id?.value]
+    const framework = framework_id?.value ?? ''
+    const executor = executor_id?.value ?? ''
     running.set(`${framework}\n${executor}`, container_id.value)
     runOf(framework, executor, container_id.value)
   }

@@ -210,7 +210,8 @@ function durationFamilies(values: MetricValues): Family[] {
       const ms = values.get(`${source}/${part}`)
       return ms === undefined ? [] : [{ labels: { quantile }, value: ms / 1000 }]
     })
-    const [sumMs, count] = [values.get(`${source}/sum`), values.get(`${source}/count`)]
+    const sumMs = values.get(`${source}/sum`)
+    const count = values.get(`${source}/count`)
     return {
       name: `meseta_${measured}_seconds`,
       type: 'summary',
@@ -237,7 +238,8 @@ function roleFamilies(values: MetricValues): Family[] {
     if (samples.length < rolesMax * 4) samples.push({ labels: { role, resource }, value })
   }
   shares.sort(([, left], [, right]) => right - left)
-  const [listed, others] = [shares.slice(0, rolesMax), shares.slice(rolesMax)]
+  const listed = shares.slice(0, rolesMax)
+  const others = shares.slice(rolesMax)
   if (others.length > 0) {
     listed.push(['other', others.reduce((sum, [, share]) => sum + share, 0)])
   }

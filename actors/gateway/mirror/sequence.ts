@@ -24,7 +24,8 @@ export class Sequence {
    * answer of the master may overtake its events.
    */
   lacks(): boolean {
-    const [last, published] = [this.#last, this.#published]
+    const last = this.#last
+    const published = this.#published
     if (last === undefined || published === undefined) return false
     const { epoch, sequence } = published
     if (epoch < last.epoch || (epoch === last.epoch && sequence <= last.sequence)) return false

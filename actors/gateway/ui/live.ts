@@ -46,7 +46,9 @@ async function send(
   output: ResponseStream,
   signal: AbortSignal,
 ): Promise<void> {
-  let [frame, view, sentMs] = ['', '', Number.NEGATIVE_INFINITY]
+  let frame = ''
+  let view = ''
+  let sentMs = Number.NEGATIVE_INFINITY
   while (!signal.aborted) {
     const { version } = mirror
     const made = await maker.make(address)

@@ -120,7 +120,8 @@ export function frameworksDocument(
 
 /** `/tasks`: newest first, unless `order=asc`. */
 export function tasksDocument({ tasks }: Contents, query: Query): Document {
-  const [framework, task] = [query.text('framework_id'), query.text('task_id')]
+  const framework = query.text('framework_id')
+  const task = query.text('task_id')
   const rows = [...tasks].filter(
     (row) => (framework ?? row.framework) === row.framework && (task ?? row.id) === row.id,
   )

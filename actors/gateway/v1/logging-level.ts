@@ -75,7 +75,8 @@ export async function toggleLogging(
   deps: GatewayContext,
 ): Promise<Response> {
   const query = new Query({ method, url })
-  const [level, duration] = [query.integer('level', 0), query.text('duration')]
+  const level = query.integer('level', 0)
+  const duration = query.text('duration')
   if (level === undefined && duration === undefined) {
     const answer = await loggingLevel({ type: 'GET_LOGGING_LEVEL' }, pidOf, deps)
     const { get_logging_level } = answer as { get_logging_level: { level: number } }

@@ -164,7 +164,8 @@ function fetchFrom(
     then()
     return
   }
-  const [from, to] = [Math.max(gap[0], cursor), gap[1]]
+  const from = Math.max(gap[0], cursor)
+  const to = gap[1]
   const { log } = state.args
   const options = { timeoutMs: timing.requestMs }
   const fetchTimer = `patience ${other}`

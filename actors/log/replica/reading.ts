@@ -37,7 +37,8 @@ export const reading: Handlers<ReplicaState, Messages> = {
       const stalled_ms = stalledMs(state, cx)
       if (stalled_ms > 0) return cx.answer(held, { ...positions, stalled_ms })
       if (state.diskError === undefined) return cx.answer(held, positions)
-      const [{ code, message }, { path }] = [state.diskError, state.args]
+      const { code, message } = state.diskError
+      const { path } = state.args
       // Readers and backups must not take it for an empty replica.
       if (!report_disk) return cx.deny(held, failure('STORAGE_FAILED', { path, reason: message }))
       cx.answer(held, { ...positions, status: 'RETURNING', disk_error: { code, path, message } })

@@ -290,7 +290,8 @@ function permissionsForReservation({
   if (source.length === 0)
     return resources.map((one) => ['reserve_resources', reservationRole(upgrade(one))])
   // All resources of a list have the same stack, or the call is invalid.
-  const [former, next] = [stackOf(source), stackOf(resources)]
+  const former = stackOf(source)
+  const next = stackOf(resources)
   const differs = former.findIndex((one, index) => {
     const other = next[index]
     return other === undefined || !equalReservations(one, other)

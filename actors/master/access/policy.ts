@@ -127,7 +127,8 @@ function domainProblem(name: string, teams: readonly string[]): string | undefin
   const cutLike = (role: string, other: string) =>
     role.split('/', other.split('/').length).join('/')
   const twin = teams.find((team) => {
-    const [own, other] = [cutLike(name, team), cutLike(team, name)]
+    const own = cutLike(name, team)
+    const other = cutLike(team, name)
     return own !== other && domainOf(own) === domainOf(other)
   })
   return twin && `the team ${name} would share DNS names with the team ${twin}; choose another name`

@@ -50,7 +50,8 @@ export function partProblem(
     }
     const wanted = growthBy(operation)
     if (wanted <= 0) continue
-    let [total, held] = [0, 0]
+    let total = 0
+    let held = 0
     for (const agent of state.agents.values()) {
       total += amountOf(agent.total, (each) => each.name === name && !isRevocable(each))
       held += amountOf(agent.total, isOwn)

@@ -87,7 +87,9 @@ export function refresh(state: MasterState, cx: Context, then: (gaps: UsageGaps)
   const { admitted, unreachable } = state.registry
   const away = Math.max(0, admitted.size + unreachable.size - reached.length)
   const asked = reached.length > REFRESHED_AGENTS_MAX ? [] : reached
-  let [left, answered, isOver] = [asked.length, 0, false]
+  let left = asked.length
+  let answered = 0
+  let isOver = false
   const finish = () => {
     isOver = true
     cx.cancel('refresh usage')

@@ -402,7 +402,8 @@ export class Adoption {
     const last = running.task.statuses?.at(-1)
     const task = recordOf(service, running, state.cx.now(), this.restoredMs)
     const isOtherVersion = versionRunBy(service, running) === undefined
-    const [former, binding] = [service.homes?.[task.index], ownBindingOf(running)]
+    const former = service.homes?.[task.index]
+    const binding = ownBindingOf(running)
     this.#adoptStorage(running)
     const works = last?.state === 'TASK_RUNNING' && last.healthy !== false
     const isNewer = isOtherVersion && isUnconfirmed(service) && works

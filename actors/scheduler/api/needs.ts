@@ -111,7 +111,8 @@ export function needsOfCall(
   const needs = new Needs(state, caller, otherDocumentOf(state, call))
   const { toRead, toStart, toStop } = needs
   const [name = ''] = namesIn(call)
-  const [service, job] = [serviceOf(state, name), jobOf(state, name)]
+  const service = serviceOf(state, name)
+  const job = jobOf(state, name)
   const withKey = (key: string) => submissions.listed(hashOfKey(scopeOf(name), key))?.workload
   const roles = rolesOfName(state.roles, name)
   const inRole: Need = [['register_frameworks', roles.main]]

@@ -69,7 +69,8 @@ export class Books {
     const template = workload.templateOf(task)
     const { main, storage } = rolesOfName(this.#roles, workload.document.name)
     const topRole = topRoleOf(usesStorage(template) ? storage : main)
-    const [size, shareRole] = [toAmounts(template), topRoleOf(main)]
+    const size = toAmounts(template)
+    const shareRole = topRoleOf(main)
     const booked = { workload, task, size, topRole, shareRole, serial: ++this.serial }
     this.#tasks.set(task.task_id, booked)
     enter(this.byWorkload.getOrInsertComputed(workload, newUsage), booked)

@@ -84,7 +84,8 @@ export class Elements {
   requeue(index: number, atMs = 0): void {
     const retry = { index, atMs }
     this.#due.set(index, retry)
-    let [low, high] = [0, this.#retries.length]
+    let low = 0
+    let high = this.#retries.length
     while (low < high) {
       const middle = (low + high) >> 1
       if ((this.#retries[middle] as Retry).atMs <= atMs) low = middle + 1
@@ -112,7 +113,8 @@ export class Elements {
     const live = new Set(members.map(({ index }) => index))
     const pending: PendingTask[] = []
     let nextMs = Number.POSITIVE_INFINITY
-    let [read, kept] = [0, 0]
+    let read = 0
+    let kept = 0
     for (; read < this.#retries.length && pending.length < limit; read++) {
       const retry = this.#retries[read] as Retry
       const { index, atMs } = retry

@@ -178,7 +178,8 @@ function unreachableReasons(tasks: readonly TaskRecord[]): Reason[] {
 export function* tasksOf(run: Run, to: number, from = 0): Iterable<RunTask> {
   const live = new Map<number, TaskRecord>(run.members.map((task) => [task.index, task]))
   for (let index = from; index < to; index++) {
-    const [task, element] = [live.get(index), run.elements.get(index)]
+    const task = live.get(index)
+    const element = run.elements.get(index)
     const { failures = 0, preemptions } = element ?? {}
     const counts = { failures, ...(preemptions !== undefined && { preemptions }) }
     if (task !== undefined) {

@@ -168,7 +168,8 @@ export class Submissions {
   release(role: string, key: string): void {
     const hash = hashOfKey(role, key)
     const nowMs = this.#core.cx.now()
-    const [listed, former] = [this.#listed.get(hash), this.former.get(hash)]
+    const listed = this.#listed.get(hash)
+    const former = this.former.get(hash)
     const owner = listed?.run.keyed.owner ?? former?.untaken?.owner
     if (owner !== undefined) this.#withdraw(topicOf(role, owner), hash)
     if (former?.untaken !== undefined) {

@@ -60,7 +60,8 @@ export class ClusterHosts {
   }
 
   heardProxy(addresses: readonly string[]): void {
-    const [proxies, nowMs] = [this.#proxies, this.#cx.monotonic()]
+    const proxies = this.#proxies
+    const nowMs = this.#cx.monotonic()
     const before = proxies.size
     for (const address of addresses.filter(isIpAddress))
       if (proxies.has(address) || proxies.size < PROXY_ADDRESSES_MAX) proxies.set(address, nowMs)

@@ -192,7 +192,8 @@ export class DriverAdmission {
    * survey yet.
    */
   verdictOn(waiter: Waiter): DriverVerdict | undefined {
-    const [driver, survey] = [driverOf(waiter), this.#state.surveyor.last]
+    const driver = driverOf(waiter)
+    const survey = this.#state.surveyor.last
     if (driver === undefined || survey === undefined) return undefined
     return this.#verdicts.getOrInsertComputed(kindOf(driver), () => this.#judge(driver, survey))
   }
@@ -267,7 +268,8 @@ export class DriverAdmission {
   #taskOf({ size, place }: Driver, survey: ClusterSurvey): TaskSet {
     const { cx, master, maintenance } = this.#state
     const agents = this.#agents.getOrInsertComputed(JSON.stringify(place), () => {
-      const [constraints, counts] = [new Constraints(place, master.region), new SpreadCounts([])]
+      const constraints = new Constraints(place, master.region)
+      const counts = new SpreadCounts([])
       const ids = survey.agents
         .filter((agent) => constraints.broken(wholeAgent(agent, '*'), counts) === undefined)
         .map(idOf)

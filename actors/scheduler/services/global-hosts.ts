@@ -74,7 +74,8 @@ function matchesOf(
   const own = new Map(members.map((task) => [task.agent_id, task]))
   const agents = new Map(survey.agents.map((agent) => [idOf(agent), agent]))
   const bound = new Set(Object.values(homes).map(({ agent_id }) => agent_id))
-  const [none, all] = [new SpreadCounts([]), SpreadCounts.ofTasks(members)]
+  const none = new SpreadCounts([])
+  const all = SpreadCounts.ofTasks(members)
   const problemOf = (room: RemainingOffer, id: string) => {
     const task = own.get(id)
     // The survey shows neither what is reserved for an instance, nor revocable resources.

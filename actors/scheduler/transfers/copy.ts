@@ -94,7 +94,8 @@ export class Copy {
 
   /** @throws TransferFailure */
   *run(): Steps {
-    const [state, transfer] = [this.#state, this.#transfer]
+    const state = this.#state
+    const transfer = this.#transfer
     const { record } = transfer
     if (record.kind === 'adopt') return yield* this.#adopt()
     if (this.#order.chown !== undefined) return yield* this.#chown(this.#order.chown)
@@ -123,7 +124,8 @@ export class Copy {
 
   /** The record names neither side, so nothing is deleted afterwards. */
   *#adopt(): Steps {
-    const [state, transfer] = [this.#state, this.#transfer]
+    const state = this.#state
+    const transfer = this.#transfer
     const subject = subjectOf(transfer.record)
     const own = bindingOf(state, subject)
     // This confirms the volumes that it has, so nothing needs to stop.
@@ -189,7 +191,8 @@ export class Copy {
 
   /** Data that comes back during a restore is newer than the backup. */
   #requireStillLost(): void {
-    const [state, { record }] = [this.#state, this.#transfer]
+    const state = this.#state
+    const { record } = this.#transfer
     const { lost = [] } = state.restores.get(record.service)?.record.open ?? {}
     for (const part of partsOf(record)) {
       const binding = bindingOf(state, part)
@@ -322,7 +325,8 @@ export class Copy {
    * false if the transfer must switch by itself.
    */
   *#setAside(writer: Side): Steps<boolean> {
-    const [state, transfer] = [this.#state, this.#transfer]
+    const state = this.#state
+    const transfer = this.#transfer
     const { record } = transfer
     const restore = state.restores.get(record.service)
     const open = restore?.record.open
@@ -358,7 +362,8 @@ export class Copy {
   }
 
   *#stop(): Steps {
-    const [state, transfer] = [this.#state, this.#transfer]
+    const state = this.#state
+    const transfer = this.#transfer
     const { service } = transfer.record
     // One member of a database at a time.
     const isOther = ({ holder }: TransferClaim) =>
@@ -373,7 +378,8 @@ export class Copy {
   }
 
   *#switch(side: Side): Steps {
-    const [state, transfer] = [this.#state, this.#transfer]
+    const state = this.#state
+    const transfer = this.#transfer
     const { record } = transfer
     enter(transfer, 'switching')
     if (isInPlace(record)) {
@@ -406,7 +412,8 @@ export class Copy {
   }
 
   *#bind(): Steps {
-    const [state, transfer] = [this.#state, this.#transfer]
+    const state = this.#state
+    const transfer = this.#transfer
     const { record } = transfer
     if (record.others !== undefined) {
       // Each has its own record, so this one decides for all.

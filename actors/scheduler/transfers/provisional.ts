@@ -187,7 +187,8 @@ function* giveBack(state: DataState, restore: Restore, data: LostData): Steps {
 /** For a wipe that has named the lost volumes of these holders. Call it just before they lose their bindings. */
 export function deleteProvisional(state: DataState, holders: readonly Holder[]): void {
   for (const holder of holders) {
-    const [lost, present] = [lostDataOf(state, holder), bindingOf(state, holder)]
+    const lost = lostDataOf(state, holder)
+    const present = bindingOf(state, holder)
     if (lost === undefined || present === undefined || present.id === lost.binding.id) continue
     runSteps(cleanUp(state, addTransfer(state, removalOf(state, holder, present), 0)))
   }

@@ -109,7 +109,9 @@ function* run(state: DataState, restore: Restore): Steps {
   // This fails if another leader has written since.
   yield* save(state, restore)
   const left = () => record.reverts.length + record.garbage.length
-  let [known, sinceMs, dueMs] = [0, 0, 0]
+  let known = 0
+  let sinceMs = 0
+  let dueMs = 0
   for (; record.open || record.lost?.length || left() > 0; yield* pause(cx, PAUSE_MS)) {
     expire(state, restore)
     if (record.lost?.length) yield* followProvisional(state, restore)
@@ -166,7 +168,9 @@ class Switch {
 
   /** @throws TransferFailure */
   *run(): Steps {
-    const [state, restore, open] = [this.#state, this.#restore, this.#open]
+    const state = this.#state
+    const restore = this.#restore
+    const open = this.#open
     const loads = open.source === 'dump' || open.source === 'state'
     if (open.refusal !== undefined) throw new TransferFailure(open.refusal)
     while (transfersOf(state, open.id).length > 0) yield* this.#pause()
@@ -193,7 +197,8 @@ class Switch {
   }
 
   *#plan(): Steps {
-    const [state, open] = [this.#state, this.#open]
+    const state = this.#state
+    const open = this.#open
     const all = yield* dataToKeep(state, this.#restore.record.name, open)
     this.#check()
     open.swaps = all.map((data) => swapOf(open, data))
@@ -210,7 +215,8 @@ class Switch {
 
   /** If the present data cannot be kept, the caller loads the new data over it. */
   *#orInPlace(steps: Steps): Steps {
-    const [restore, open] = [this.#restore, this.#open]
+    const restore = this.#restore
+    const open = this.#open
     try {
       yield* steps
     } catch (error) {

@@ -1,7 +1,9 @@
 /** Writes a log in the Standard Workload Format, for a replay without a real one. */
 import { stream } from '../../../src/adapters/memory/seeded-random.ts'
 
-const [NODES, PROCESSORS, USERS] = [4, 32, 4]
+const NODES = 4
+const PROCESSORS = 32
+const USERS = 4
 /** Most jobs are small, and a few are gangs. */
 const sizes = [1, 1, 1, 2, 2, 4, 4, 8, 8, 16]
 const SECONDS_MAX = 300

@@ -68,7 +68,8 @@ export function workloadOf(log: JobLog, choices: Choices): Result<Workload> {
   }
   const { skip = 0 } = choices
   const chosen = fitting.slice(skip, skip + choices.jobs)
-  const [first, last] = [chosen[0], chosen.at(-1)]
+  const first = chosen[0]
+  const last = chosen.at(-1)
   if (first === undefined || last === undefined)
     return err(
       `no job is left to replay: ${leftOut.incomplete} lack a submit time, a run time or processors, ` +

@@ -168,7 +168,8 @@ async function addWork(bench: BenchCluster, size: number): Promise<FilledCluster
   await Promise.all([client.close(), operator.close()])
   const taskOf = (name: string) =>
     tasks.find(({ task_id }) => new RegExp(`\\b${name}\\b`).test(task_id.value))!
-  const [simulated, real] = [taskOf('service-0'), taskOf('shell')]
+  const simulated = taskOf('service-0')
+  const real = taskOf('shell')
   return {
     AGENT: simulated.agent_id.value,
     REAL_AGENT: real.agent_id.value,

@@ -12,7 +12,8 @@ const looks: Readonly<Record<Role, { readonly name: string; readonly colour: str
 }
 
 const total = AGENTS * CPUS
-const [left, right] = [margin + 28, width - margin]
+const left = margin + 28
+const right = width - margin
 const plotHeight = 128
 const panelPitch = plotHeight + 48
 const firstPanel = 136

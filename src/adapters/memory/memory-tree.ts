@@ -169,7 +169,8 @@ export class MemoryTree {
 }
 
 export function newDirectory(nowMs: number, permissions = 0o755): DirectoryNode {
-  const [entries, durable] = [new Map(), new Map()]
+  const entries = new Map()
+  const durable = new Map()
   return { kind: 'directory', entries, durable, mtimeMs: nowMs, owner: root, permissions }
 }
 

@@ -38,7 +38,10 @@ export function stream(seed: Seed, ...names: ReadonlyArray<string | number>): Ra
 
 /** Returns a function that yields uniform 32-bit words. The state must not be all zero. */
 function xoshiro128starstar(s0: number, s1: number, s2: number, s3: number): () => number {
-  let [a, b, c, d] = [s0 | 0, s1 | 0, s2 | 0, s3 | 0]
+  let a = s0 | 0
+  let b = s1 | 0
+  let c = s2 | 0
+  let d = s3 | 0
   return () => {
     const result = Math.imul(rotateLeft(Math.imul(b, 5), 7), 9) >>> 0
     const shifted = b << 9

@@ -98,7 +98,8 @@ export class BrokerSearch {
 
   /** Call this when the broker has announced the others, and after a reconnect. */
   changed(): void {
-    const [before, now] = [this.#last, this.#client.info]
+    const before = this.#last
+    const now = this.#client.info
     this.#last = now
     this.#noteAnnounced()
     const isSameBroker = before?.server_id === now?.server_id

@@ -6,11 +6,20 @@ import type { DeviceRule } from '../../runtime/ports.ts'
 
 type Instruction = readonly [code: number, to: number, from: number, offset: number, value: number]
 
-const [LOAD, AND, SHIFT_RIGHT, SET, SKIP_UNLESS_EQUAL, SKIP_IF_ANY_BIT, EXIT] = [
-  0x61, 0x57, 0x77, 0xb7, 0x55, 0x45, 0x95,
-]
+const LOAD = 0x61
+const AND = 0x57
+const SHIFT_RIGHT = 0x77
+const SET = 0xb7
+const SKIP_UNLESS_EQUAL = 0x55
+const SKIP_IF_ANY_BIT = 0x45
+const EXIT = 0x95
 /** Registers. */
-const [RESULT, CONTEXT, TYPE, ACCESS, MAJOR, MINOR] = [0, 1, 2, 3, 4, 5]
+const RESULT = 0
+const CONTEXT = 1
+const TYPE = 2
+const ACCESS = 3
+const MAJOR = 4
+const MINOR = 5
 const types = { b: 1, c: 2 }
 const accessBits = { m: 1, r: 2, w: 4 }
 

@@ -185,7 +185,8 @@ export class Launcher {
   #lost(launcher: ChildProcess): void {
     if (this.#process !== launcher) return
     this.#process = undefined
-    const [starting, worked] = [[...this.#starting.values()], this.#ready]
+    const starting = [...this.#starting.values()]
+    const worked = this.#ready
     this.#starting.clear()
     if (worked || this.#instead === undefined) {
       for (const { options, resolve, reject, isRepeated } of starting) {

@@ -46,7 +46,8 @@ export function makePipes(output: RecordedOutput, bytesMax = 0): Omit<RecordedOu
   mkdirSync(output.record + pipeSuffixes.directory, 0o700)
   if (bytesMax > 0) symlinkSync(String(bytesMax), output.record + pipeSuffixes.limit)
   for (const name of outputs) {
-    const [path, pipe] = [output[name], output.record + pipeSuffixes[name]]
+    const path = output[name]
+    const pipe = output.record + pipeSuffixes[name]
     if (path === undefined) continue
     const file = openOutput(path)
     const { uid, gid } = fstatSync(file)

@@ -41,7 +41,9 @@ const PATIENCE_MS = 100
 const LINE_BYTES_MAX = 4096
 
 /** The numbers that both threads share. A version is odd while its bytes change. */
-const [WANTED, WRITTEN, LENGTH] = [0, 1, 2]
+const WANTED = 0
+const WRITTEN = 1
+const LENGTH = 2
 
 /** Writes the latest version, and skips those that came while it waited for the disk. */
 const writing = `

@@ -81,7 +81,8 @@ export function matchVolumes(
     }),
   )
   if (folders.size === 0) {
-    const [from = '', to = ''] = [saved[0], own[0]]
+    const from = saved[0] ?? ''
+    const to = own[0] ?? ''
     if (saved.length === 1 && own.length === 1)
       return { folders: new Map([[from, to]]), notes: [`its volume ${from} goes to ${to}`] }
     throw new CommandError(

@@ -44,7 +44,8 @@ export async function writeProject(
 ): Promise<number> {
   removeAbandoned(path)
   const directory = `${path}.partial-${process.pid}`
-  const [draft, piece] = [`${directory}/archive`, `${directory}/part`]
+  const draft = `${directory}/archive`
+  const piece = `${directory}/part`
   fs.mkdirSync(directory, { mode: 0o700 })
   const descriptor = fs.openSync(draft, 'wx', 0o600)
   let size = 0

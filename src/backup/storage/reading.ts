@@ -129,7 +129,8 @@ export class ArchiveReader {
     file: number,
     volume: string,
   ): Generator<Item | undefined, Content> {
-    const [resumeAt, digest] = [this.position, this.#digest.copy()]
+    const resumeAt = this.position
+    const digest = this.#digest.copy()
     this.position = position
     const content = yield* this.#blocks(header, file, volume)
     this.position = resumeAt

@@ -118,7 +118,8 @@ export function withoutUrlLogin(url: string): string {
 
 /** Only the last word of a label counts: `credentials.provider` names a class. */
 function maskLabelled(text: string): string {
-  let [masked, end] = ['', 0]
+  let masked = ''
+  let end = 0
   for (const { 0: whole, 1: field, 2: flag = '', index } of text.matchAll(label)) {
     const words = wordsOf(field ?? flag).slice(-1)
     if (index < end || !hasSecretWord(words, mask)) continue

@@ -38,7 +38,9 @@ function dayOf(text: string, nowMs: number): number[] | undefined {
   const daysAgo = ['today', 'yesterday'].indexOf(text)
   if (daysAgo >= 0) return [now.getFullYear(), now.getMonth(), now.getDate() - daysAgo]
   const [, year, month, day] = date.exec(text) ?? []
-  const [y, m, d] = [Number(year), Number(month ?? 1) - 1, Number(day ?? 1)]
+  const y = Number(year)
+  const m = Number(month ?? 1) - 1
+  const d = Number(day ?? 1)
   if (new Date(y, m, d).getMonth() !== m || (!month && y > now.getFullYear())) return undefined
   return [y, m, d].slice(0, day ? 3 : month ? 2 : 1)
 }

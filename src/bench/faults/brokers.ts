@@ -39,7 +39,8 @@ export class Brokers {
     const main = await this.#add({ routes: { to: [] } })
     await this.#add({ routes: { to: [`nats://127.0.0.1:${main.routePort}`] } })
     // The outer broker calls the main one, and the third calls back at the advertised address.
-    const [out, back] = [await this.#startRelay(), await this.#startRelay()]
+    const out = await this.#startRelay()
+    const back = await this.#startRelay()
     this.#routes.push(out, back)
     const outer = await this.#add({
       routes: { to: [`nats://${out.address}`], advertise: back.address },

@@ -8,7 +8,9 @@ import { crc32, inflateRawSync } from 'node:zlib'
 import { configure, type Entry, type FileEntry, Reader, ZipReader } from '@zip.js/zip.js'
 
 /** Compression methods. Windows uses Deflate64 for large files. */
-const [stored, deflate, deflate64] = [0, 8, 9]
+const stored = 0
+const deflate = 8
+const deflate64 = 9
 const methods: ReadonlySet<number> = new Set([stored, deflate, deflate64])
 /** Unix and macOS, in the upper byte of "version made by". */
 const unixHosts: ReadonlySet<number> = new Set([3, 19])

@@ -6,7 +6,8 @@
 import type { FilterRule, SeccompFilter } from './seccomp.ts'
 
 const ALLOW = 'SCMP_ACT_ALLOW'
-const [EPERM, ENOSYS] = [1, 38]
+const EPERM = 1
+const ENOSYS = 38
 
 /** System calls, and the capabilities of which each opens them. */
 const guarded: ReadonlyArray<readonly [names: string, ...capabilities: string[]]> = [
@@ -27,7 +28,8 @@ const probed = ['clone3', 'close_range', 'epoll_pwait2', 'faccessat2', 'fchmodat
 
 /** CLONE_NEWNS, and CLONE_NEWCGROUP to CLONE_NEWNET. */
 const namespaceFlags = [17, 25, 26, 27, 28, 29, 30].map((bit) => 2 ** bit)
-const [AF_ALG, AF_VSOCK] = [38, 40]
+const AF_ALG = 38
+const AF_VSOCK = 40
 
 export function asClosedAsDocker(
   filter: SeccompFilter,

@@ -44,7 +44,8 @@ export function bytesOf(
       killSignal: 'SIGKILL',
       signal,
     })
-    const [out, err]: [Buffer[], Buffer[]] = [[], []]
+    const out: Buffer[] = []
+    const err: Buffer[] = []
     child.stdout?.on('data', (data: Buffer) => out.push(data))
     child.stderr?.on('data', (data: Buffer) => err.push(data))
     child.on('error', (error) => reject(signal?.reason ?? error))

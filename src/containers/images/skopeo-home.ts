@@ -16,7 +16,8 @@ const harmless = /\/policy\.json$|\.(conf|yaml|crt)$/
 
 /** Returns the variables for skopeo, and the file with its logins. */
 export async function makeSkopeoHome(home: string, { auths, credHelpers }: Logins) {
-  const [programs, dropIns] = [join(home, 'bin'), join(home, settings, 'registries.conf.d')]
+  const programs = join(home, 'bin')
+  const dropIns = join(home, settings, 'registries.conf.d')
   for (const folder of [programs, dropIns]) await mkdir(folder, { recursive: true, mode: 0o700 })
   await cp(join(homedir(), settings), join(home, settings), {
     recursive: true,

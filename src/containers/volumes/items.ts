@@ -85,7 +85,9 @@ export interface Piece {
 export function nextPiece(source: Iterator<Item | undefined>): Piece {
   const taken: Item[] = []
   const endMs = performance.now() + PIECE_MS
-  let [size, bytes, last] = [0, 0, false]
+  let size = 0
+  let bytes = 0
+  let last = false
   while (!last && size < PIECE_BYTES && performance.now() < endMs) {
     const { value: item, done } = source.next()
     if (done) throw new Error('the stream has ended within a pass')

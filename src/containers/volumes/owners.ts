@@ -69,7 +69,8 @@ export function ownership(owners: Owners, source: Begin | undefined, entry: Entr
     const isOwn = others === 'trusted' || (id !== 0 && isListed(owners, kind, id))
     return { id: isAllowed ? id : (user ?? nobody)[kind], isAllowed, isOwn: isAllowed && isOwn }
   }
-  const [uid, gid] = [idOf('uid'), idOf('gid')]
+  const uid = idOf('uid')
+  const gid = idOf('gid')
   const keepsMode = entry.kind === 'directory' || (uid.isOwn && gid.isOwn)
   const mode = keepsMode ? entry.mode : entry.mode & ~SET_IDS
   const isChanged = !uid.isAllowed || !gid.isAllowed || mode !== entry.mode

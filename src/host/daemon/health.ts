@@ -68,7 +68,8 @@ export async function observe(
     ])
     return ports.filter((_, at) => !open[at]).map((port) => ({ server: server.id, port }))
   }
-  const [gateway, path] = [nodeName('gateway', own), host.path('server')]
+  const gateway = nodeName('gateway', own)
+  const path = host.path('server')
   const [closed, isServing, new_address, { blocks, bavail, bsize, files, ffree }] =
     await Promise.all([
       Promise.all(servers.filter(({ id }) => id !== own.id).map(closedOf)),

@@ -119,7 +119,8 @@ function changeLogs(
     asNode(connection, async (ask) => {
       const results = await Promise.allSettled(
         replicatedParts.map((part) => {
-          const [node, logs] = [nodeName(part, server), logsOfParts[part]]
+          const node = nodeName(part, server)
+          const logs = logsOfParts[part]
           return change(client, ask, { node, logs, progress, timeoutMs: changeTimeoutMs })
         }),
       )

@@ -22,7 +22,8 @@ export function storedSizes(directory: string): Partial<Sizes> {
   const stored = attempt(() => JSON.parse(readFileSync(pathIn(directory), 'utf8')) as Sizes)
   if (stored !== undefined) return stored
   // The first start was interrupted, or made by a release that wrote no such file.
-  const [masters, agents] = [count('master'), count('agent')]
+  const masters = count('master')
+  const agents = count('agent')
   return { ...(masters > 0 && { masters }), ...(agents > 0 && { agents }) }
 }
 

@@ -28,7 +28,9 @@ export function adviceOnLimit({ id, backoff }: ChildSpec, limit: Limit): string 
 
 /** The first period has the most failures, because its waits are the shortest. */
 function failuresWithin(backoff: Backoff, periodMs: number): number {
-  let [failures, leftMs, waitMs] = [1, periodMs, Number(backoff.minMs)]
+  let failures = 1
+  let leftMs = periodMs
+  let waitMs = Number(backoff.minMs)
   while (waitMs < backoff.maxMs && waitMs <= leftMs) {
     failures++
     leftMs -= waitMs

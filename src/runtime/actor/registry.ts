@@ -151,7 +151,8 @@ export class Registry {
     while (cell.phase !== 'dead') {
       const together = left.pop()
       if (together !== undefined) {
-        let [running, waiting] = [together.length, false]
+        let running = together.length
+        let waiting = false
         for (const child of together.reverse())
           this.stop(child, SHUTDOWN, false, () => {
             if (--running === 0 && waiting) this.#stopChildren(cell, stop, left)

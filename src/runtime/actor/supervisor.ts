@@ -312,7 +312,8 @@ function stopYoungest(state: State, cx: Context): void {
     if (child.cell === undefined || !state.group.has(child)) continue
     const { cell } = child
     child.cell = undefined
-    let [ended, waiting] = [false, false]
+    let ended = false
+    let waiting = false
     owner.registry.stop(cell, SHUTDOWN, false, () => {
       ended = true
       if (waiting) stopYoungest(state, cx)

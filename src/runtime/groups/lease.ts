@@ -77,7 +77,8 @@ export class Lease {
   }
 
   #poll(round: object): void {
-    const [cx, { name }] = [this.#cx, this]
+    const cx = this.#cx
+    const { name } = this
     const again = (ms: number) =>
       cx.after('lease', ms, () => round === this.#round && this.#poll(round))
     cx.ask(this.#state, FetchVariable, { name }, options, (fetched) => {

@@ -123,7 +123,8 @@ const authorityKeyIdentifier = Buffer.from('0603551d23', 'hex')
 export function renewalReason(files: CertificateFiles, now: Date): string | undefined {
   const found = read(files)
   if (found === undefined) return undefined
-  const [start, end] = [new Date(found.validFrom), new Date(found.validTo)]
+  const start = new Date(found.validFrom)
+  const end = new Date(found.validTo)
   // It was made while the clock was ahead. Certificates are dated by this clock, not by `now`.
   if (start.getTime() > Date.now()) return `is not valid before ${start.toISOString().slice(0, 10)}`
   if (end.getTime() <= now.getTime() + renewMs)

@@ -32,7 +32,8 @@ type Kind = 'A' | 'U'
 
 /** @param bytes 32 random ones */
 export function seedFrom(kind: Kind, bytes: Uint8Array): string {
-  const [seed, letter] = [alphabet.indexOf('S'), alphabet.indexOf(kind)]
+  const seed = alphabet.indexOf('S')
+  const letter = alphabet.indexOf(kind)
   return withChecksum([(seed << 3) | (letter >> 2), (letter & 3) << 6, ...bytes])
 }
 

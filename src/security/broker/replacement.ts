@@ -46,7 +46,8 @@ export function replaceAuthority(old: Authority, now: Date): void {
     changeState(directory, () => {
       const former = new X509Certificate(readIn(directory, 'ca.pem'))
       const edited = places.flatMap((place) => {
-        const [accounts, trusted] = [`${place}/accounts.conf`, `${place}/ca.pem`]
+        const accounts = `${place}/accounts.conf`
+        const trusted = `${place}/ca.pem`
         return [
           [accounts, accountsConf(tokens, withoutAccounts(readIn(directory, accounts)))],
           [trusted, withAuthority(readIn(directory, trusted), readIn(fresh, 'ca.pem'), former)],

@@ -112,7 +112,8 @@ export class HttpAccess {
 
   /** Whether the login of an accepted request is unchanged, and its session has not ended. */
   async stillAdmits(request: Request): Promise<boolean> {
-    const [login, session] = [loginOf(request), sessions.get(request)]
+    const login = loginOf(request)
+    const session = sessions.get(request)
     const present = await this.#logins.read()
     if (login === undefined || (session && !this.#sessions.isOpen(session))) return false
     return isDeepStrictEqual(present?.present(login, this.#deps.clock.now()), login)

@@ -127,7 +127,8 @@ function problemOf(
 ): string | undefined {
   if (failed >= count) return `stays ended: ${reason}`
   for (const all of Map.groupBy([...failures.values()], ({ index }) => index).values()) {
-    const [first, last] = [all[0]!, all.at(-1)!]
+    const first = all[0]!
+    const last = all.at(-1)!
     if (all.length >= FAILURES_MAX && last.ended - first.ended >= FAILING_SECONDS)
       return `keeps failing: ${last.reason}`
   }

@@ -110,7 +110,8 @@ export async function liveWrites(
   const answer = await callScheduler(inAllRoles(client), GetServices, {})
   const all = answer.get_services.services.map(async ({ name: listed, count, completed = 0 }) => {
     const isInRole = roleOfName(listed) === namespaceOf(role, answer as Namespaces)
-    const [name, exact] = [isInRole ? qualifyName(listed, role) : listed, qualifyName(listed, '*')]
+    const name = isInRole ? qualifyName(listed, role) : listed
+    const exact = qualifyName(listed, '*')
     if (!isWanted(name) || count <= completed) return []
     const found = await unlessMissing(describeService(client, exact))
     if (found === undefined) return []

@@ -35,7 +35,8 @@ function mountIn(text: string): Mount {
   }
   const type = types.find((each) => each === (fields.get('type') ?? 'volume'))
   if (type === undefined) throw wrong(`type must be one of ${types.join(', ')}`)
-  const [source, target] = [fields.get('source'), fields.get('target')]
+  const source = fields.get('source')
+  const target = fields.get('target')
   if (source === undefined || target === undefined) throw wrong('needs source and target')
   if (type !== 'image' && `${source}${target}`.includes(':'))
     throw wrong('paths must not contain a colon')

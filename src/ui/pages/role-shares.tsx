@@ -213,7 +213,8 @@ interface Run {
 function runsOf(values: ShareSeries['values']): Run[] {
   const runs: Run[] = []
   for (const [step, value] of values.entries()) {
-    const [run, isKnown] = [runs.at(-1), value !== null]
+    const run = runs.at(-1)
+    const isKnown = value !== null
     if (run?.isKnown === isKnown) run.end = step + 1
     else runs.push({ begin: step, end: step + 1, isKnown })
   }

@@ -85,7 +85,8 @@ class Pair {
       return
     }
     const declared = events[choice % events.length]
-    const [event, snapshot] = [{ type: declared.name, body: {} }, this.actor.getSnapshot()]
+    const event = { type: declared.name, body: {} }
+    const snapshot = this.actor.getSnapshot()
     const isAccepted = snapshot.status === 'active' && snapshot.can(event)
     if (isAccepted) this.actor.send(event)
     await this.#ask(declared, isAccepted)

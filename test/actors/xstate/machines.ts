@@ -179,7 +179,8 @@ class Generator {
 
   /** Finds an actor in one of the ways that XState has. */
   receiver() {
-    const [id, systemId] = [this.pick(IDS), this.pick(SYSTEM_IDS)]
+    const id = this.pick(IDS)
+    const systemId = this.pick(SYSTEM_IDS)
     return this.pick([
       ({ context }) => context.parent,
       ({ context }) => context.peer,
@@ -198,11 +199,15 @@ class Generator {
 
   action() {
     const { x, pick, maybe } = this
-    const [type, src, to] = [pick([...SIGNALS, ...MESSAGES]), pick(this.sources), this.receiver()]
+    const type = pick([...SIGNALS, ...MESSAGES])
+    const src = pick(this.sources)
+    const to = this.receiver()
     const event = ({ self, context }) => ({ type, sender: self, value: context.value })
     const delay = pick([STEP_MS, 2 * STEP_MS, 'optional'])
-    const [id, systemId] = [maybe(0.6, () => pick(IDS)), maybe(0.3, () => pick(SYSTEM_IDS))]
-    const [input, syncSnapshot] = [this.input(), maybe(0.15, () => true)]
+    const id = maybe(0.6, () => pick(IDS))
+    const systemId = maybe(0.3, () => pick(SYSTEM_IDS))
+    const input = this.input()
+    const syncSnapshot = maybe(0.15, () => true)
     const options = ({ system }) => ({
       id,
       input,

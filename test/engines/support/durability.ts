@@ -111,7 +111,8 @@ export function keepsAcknowledgedWrites(cluster: Cluster, system: System): void 
     client.child.stdin.end()
     const { code, stderr } = await client.ended
     assert.is(code, 0, stderr)
-    const [acknowledged, found] = [numbers('acknowledged'), new Set(numbers('found'))]
+    const acknowledged = numbers('acknowledged')
+    const found = new Set(numbers('found'))
     assert.equal(
       acknowledged.filter((number) => !found.has(number)),
       [],

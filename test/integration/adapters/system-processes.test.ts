@@ -281,7 +281,9 @@ for (const [how, subject] of Object.entries(kinds)) {
     test(`${how}: a recorded process runs as another user, with that user's groups only`, async () => {
       const directory = temporaryDirectory('processes')
       const record = join(directory, 'run')
-      const [stdoutPath, uid, gid] = [`${record}.out`, 65534, 65534]
+      const stdoutPath = `${record}.out`
+      const uid = 65534
+      const gid = 65534
       mkdirSync(join(directory, 'work'))
       const cwd = join(directory, 'work')
       await systemDisk.giveTo(cwd, { uid, gid })
@@ -429,7 +431,8 @@ for (const [how, subject] of Object.entries(kinds)) {
     async () => {
       const directory = temporaryDirectory('processes')
       const record = join(directory, 'run')
-      const [source, target] = [join(directory, 'source'), join(directory, 'target')]
+      const source = join(directory, 'source')
+      const target = join(directory, 'target')
       for (const each of [source, target]) mkdirSync(each)
       // Any user may enter and write, but for the mount.
       for (const each of [directory, source, target]) chmodSync(each, 0o777)
@@ -451,7 +454,8 @@ for (const [how, subject] of Object.entries(kinds)) {
   withMounts(`${how}: a process reaches only its own part of a closed directory`, async () => {
     const directory = temporaryDirectory('processes')
     chmodSync(directory, 0o755)
-    const [closed, record] = [join(directory, 'closed'), join(directory, 'run')]
+    const closed = join(directory, 'closed')
+    const record = join(directory, 'run')
     mkdirSync(closed, 0o700)
     for (const name of ['own', 'other']) mkdirSync(join(closed, name), 0o755)
     const cwd = join(closed, 'own')

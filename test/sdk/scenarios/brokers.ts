@@ -77,7 +77,8 @@ topic.scenario(
   'its broker answers, but is cut off from the leading master',
   'the framework moves to one through which the master answers, within 15 s',
   async (sdk) => {
-    const [first, second] = [await broker(sdk), await broker(sdk)]
+    const first = await broker(sdk)
+    const second = await broker(sdk)
     const cut = await masterAt(sdk, first)
     const program = await subscribes(sdk, { servers: [first.url, second.url] })
     const id = program.events.find(({ event }) => event === 'subscribed')?.id
@@ -96,7 +97,8 @@ topic.scenario(
   'the framework waits for one. If it is new, it can end at once',
   async (sdk) => {
     const alone = await broker(sdk)
-    const [waiting, leaving] = [sdk.program(), sdk.program()]
+    const waiting = sdk.program()
+    const leaving = sdk.program()
     for (const program of [waiting, leaving]) await program.start({ servers: alone.url })
     await leaving.do('framework.teardown')
     assert.is((await leaving.next('ended', {}, 5000)).code, undefined)
@@ -167,7 +169,8 @@ topic.scenario(
   'an old server sends the framework there, and it never uses an old broker again',
   async (sdk) => {
     const { credentials, trust } = await login()
-    const [old, restored] = [await server(sdk, 0), await server(sdk, 7)]
+    const old = await server(sdk, 0)
+    const restored = await server(sdk, 7)
     const leave = await masterAt(sdk, old.broker, trust)
     const program = await subscribes(sdk, { servers: old.broker.url, credentials })
     await sdk.together(() => {

@@ -175,7 +175,8 @@ topic.scenario(
   'the error is `UNKNOWN_TASK`, or `NO_SANDBOX` if it has a status of that task',
   async (sdk) => {
     const cluster = await plainCluster()
-    const [owner, other] = [await sdk.framework(cluster), await sdk.framework(cluster)]
+    const owner = await sdk.framework(cluster)
+    const other = await sdk.framework(cluster)
     const status = await finish(owner, 'one', 'echo secret')
     assert.is(await codeOf(read(other, 'one')), 'UNKNOWN_TASK')
     assert.is(await codeOf(read(other, status)), 'NO_SANDBOX')

@@ -37,7 +37,9 @@ topic.scenario(
   'one address has `USER:PASSWORD@` or `TOKEN@`',
   'that login is for all brokers. Only `,` and `%` need an escape, as `%2C` and `%25`',
   async (sdk) => {
-    const [user, pass, token] = ['ann', 'a/b#c?d@e:f,g', 'se/cret']
+    const user = 'ann'
+    const pass = 'a/b#c?d@e:f,g'
+    const token = 'se/cret'
     const dead = await deadAddress(sdk)
     const withUser = await broker(sdk, {
       config: `authorization { user: ann, password: "${pass}" }`,
@@ -170,7 +172,8 @@ topic.scenario(
   'its id and its role come from the environment, unless it gives its own and its login allows that',
   async (sdk) => {
     const { natsUrl, client } = await plainCluster()
-    const [id, own] = [`from-${sdk.language}`, `own-${sdk.language}`]
+    const id = `from-${sdk.language}`
+    const own = `own-${sdk.language}`
     const env = { MESETA_NATS_URL: natsUrl, MESETA_FRAMEWORK_ID: id, MESETA_FRAMEWORK_ROLE: 'lab' }
     const roleOf = async (wanted: string) => {
       const { frameworks } = (await client.master(GetFrameworks)).get_frameworks

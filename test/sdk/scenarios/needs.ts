@@ -167,7 +167,8 @@ topic.scenario(
   async (sdk) => {
     const program = sdk.program()
     const reserved = { reservations: [{ type: 'STATIC', role: 'shop' }] }
-    const [lent, allocation_info] = [{ revocable: {} }, { role: 'shop' }]
+    const lent = { revocable: {} }
+    const allocation_info = { role: 'shop' }
     const volume = (mode: string, container_path: string) =>
       scalar('disk', 64, { disk: { persistence: { id: 'v' }, volume: { mode, container_path } } })
     const resources = [

@@ -82,7 +82,9 @@ export async function overload(
   await world.sleep(3_000)
   const epoch = await world.epoch()
   world.setTurnMs(plan.turnMs)
-  let [asked, answered, isOver] = [0, 0, false]
+  let asked = 0
+  let answered = 0
+  let isOver = false
   const ask: Overloaded['ask'] = (...request) => world.ask(...request).then(() => answered++)
   const done = () => ({ ...world.turns, requests: answered })
   void findStandstills(world, done, () => isOver, findings)
@@ -102,7 +104,9 @@ export async function overload(
     const before = done()
     await world.sleep(WINDOW_MS)
     const since = (kind: Kind) => done()[kind] - before[kind]
-    const [requests, mail, timers] = [since('requests'), since('mail'), since('timers')]
+    const requests = since('requests')
+    const mail = since('mail')
+    const timers = since('timers')
     const share = ((requests + mail + timers) * plan.turnMs) / (world.nodes * WINDOW_MS)
     if (share < USEFUL_SHARE_MIN)
       findings.push([

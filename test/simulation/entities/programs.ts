@@ -140,7 +140,8 @@ export function typesOf(
   const counting =
     (type: string, factor = 1) =>
     (state: Wrapped<Book>, { number }: Static<typeof Numbered>, cx: EntityContext) => {
-      const [book, from] = [open(state), cx.from!.id]
+      const book = open(state)
+      const from = cx.from!.id
       book.received[from] = [...(book.received[from] ?? []), factor * number]
       took(book, `message ${type} ${from} 0`)
     }

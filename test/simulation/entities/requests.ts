@@ -59,7 +59,8 @@ export class Requests {
 
   /** Sends requests at the pace of the plan, for this long. */
   async run(forMs: number): Promise<void> {
-    const [draw, world] = [this.#draw, this.#world]
+    const draw = this.#draw
+    const world = this.#world
     const untilMs = world.clock.monotonic() + forMs
     while (world.clock.monotonic() < untilMs) {
       await world.sleep(draw.int(3) === 0 ? 0 : 3 * world.plan.paceMs * draw.next())
@@ -79,7 +80,8 @@ export class Requests {
     message: Message | string,
     { isKeyed = false, timeoutMs = 30_000, via = this.#world.plan.callers } = {},
   ): Promise<Request> {
-    const [draw, world] = [this.#draw, this.#world]
+    const draw = this.#draw
+    const world = this.#world
     const op = `op${this.all.length}`
     const type = typeof message === 'string' ? message : message.name
     const request: Request = {
@@ -125,7 +127,8 @@ export class Requests {
 
   /** Pays, and changes the purses, for this long. */
   async moveMoney(forMs: number): Promise<void> {
-    const [draw, world] = [this.#draw, this.#world]
+    const draw = this.#draw
+    const world = this.#world
     const untilMs = world.clock.monotonic() + forMs
     while (world.clock.monotonic() < untilMs) {
       await world.sleep(draw.int(600))
@@ -157,7 +160,8 @@ export class Requests {
     const fresh = `${label[0]}${this.all.length + 2}`
     if (label === 'job') return fresh
     if (label === 'ledger') return pick(this.#draw, programs.LEDGERS)
-    const [ids, at] = [this.#ids[label], this.#draw.int(2)]
+    const ids = this.#ids[label]
+    const at = this.#draw.int(2)
     const unknown = this.all.filter(
       (each) => each.id === ids[at] && (each.output === undefined || mayFollow(each)),
     )

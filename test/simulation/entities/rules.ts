@@ -79,7 +79,8 @@ export function* checkLedgers(
   }
   for (const [id, { received, alarms }] of books) {
     for (const from of LEDGERS) {
-      const [count, numbers] = [books.get(from)!.sent[id] ?? 0, received[from] ?? []]
+      const count = books.get(from)!.sent[id] ?? 0
+      const numbers = received[from] ?? []
       if (numbers.length !== count || numbers.some((number, at) => number !== at + 1))
         yield ['messages', `${from} has sent ${id} the notes 1 to ${count}. It got ${numbers}`]
     }

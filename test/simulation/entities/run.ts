@@ -68,7 +68,8 @@ export async function runEntities(
   const findings: Finding[] = []
   const asserted: { trouble: Error | undefined } = { trouble: undefined }
   const unwatch = watchAssertions(asserted)
-  let [isOver, isCompacted] = [false, false]
+  let isOver = false
+  let isCompacted = false
   const story = async () => {
     await disturb(world, requests, findings)
     await recover(world, requests, findings)
@@ -229,7 +230,8 @@ async function inspect(world: World, requests: Requests, findings: Finding[]): P
     if (to.entity !== 'purse' || kind !== 'given-up')
       findings.push(['stuck', `${to.entity}/${to.id} is still listed as ${kind}: ${reason}`])
 
-  const [books, jobs] = [new Map<string, Book>(), new Map()]
+  const books = new Map<string, Book>()
+  const jobs = new Map()
   const empty = { ops: [], sent: {}, received: {}, alarms: {}, turns: [] }
   const readJob = async (id: string) => {
     const state = (await entities.job.get(id).state()) as { value: string; context: Job }

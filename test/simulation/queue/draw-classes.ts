@@ -54,6 +54,7 @@ export function drawClassesPlan(draw: Random): QueuePlan {
   const work = [...low, ...high, ...rivals]
     .sort((a, b) => a.atS - b.atS)
     .map((each, index) => ({ ...each, name: `${each.name}${index + 1}` }))
-  const [timing, isWatched] = [draw.int(1_000_000), draw.next() < 0.8]
+  const timing = draw.int(1_000_000)
+  const isWatched = draw.next() < 0.8
   return { timing, hosts, roles: [lab, shop], work, preemption: 'off', isWatched, endS }
 }

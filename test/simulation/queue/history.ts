@@ -153,6 +153,7 @@ export function isShownToReserve({ entry }: Waiter): boolean {
 
 /** True also if `meseta queue` does not show both. */
 export function mayBeBefore(one: Waiter, other: Waiter): boolean {
-  const [a, b] = [one.entry?.position, other.entry?.position]
+  const a = one.entry?.position
+  const b = other.entry?.position
   return a === undefined || b === undefined || a < b
 }

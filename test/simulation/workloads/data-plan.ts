@@ -44,7 +44,8 @@ export function drawDataPlan(seed: string): DataAction[] {
   ]
   if (draw.int(3) === 0) return plan
   const [early, late] = [draw.int(ACTIONS), draw.int(ACTIONS)].sort((a, b) => a - b)
-  const [restore, backUp] = [action('restore'), action('back up')]
+  const restore = action('restore')
+  const backUp = action('back up')
   return plan.toSpliced(late!, 0, ...drawDisaster(seed, restore)).toSpliced(early!, 0, backUp)
 }
 

@@ -210,7 +210,8 @@ function documentsOf(bytes: number): Record<'service' | 'job', Document[]> {
 }
 
 export function greedyDocuments(seed: number): ReturnType<typeof documentsOf> {
-  const [all, full] = [documentsOf(SMALL_BYTES), documentsOf(FULL_BYTES)]
+  const all = documentsOf(SMALL_BYTES)
+  const full = documentsOf(FULL_BYTES)
   const random = stream(String(seed), 'greedy')
   for (const kind of ['service', 'job'] as const) {
     const isGrowing = (at: number) => JSON.stringify(all[kind][at]).length > SMALL_BYTES / 2

@@ -36,7 +36,8 @@ export async function runLoss(
   const happened = trace(() => world.clock.monotonic(), print)
   const operator = new Operator(cluster, plan, happened)
   const unwatch = watchAssertions(operator)
-  let [failure, files]: [Failure | undefined, readonly string[]] = [undefined, []]
+  let failure: Failure | undefined
+  let files: readonly string[] = []
   try {
     await operator.begin()
     for (const action of plan.actions) {

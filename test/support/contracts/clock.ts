@@ -123,7 +123,8 @@ export function clockContract(test: Suite, make: () => ClockSubject): void {
 
   test('monotonic time passes with the wall clock', async () => {
     const { clock, pass } = make()
-    const [wall, monotonic] = [clock.now(), clock.monotonic()]
+    const wall = clock.now()
+    const monotonic = clock.monotonic()
     await pass(30)
     assert.ok(clock.monotonic() - monotonic >= 30)
     assert.ok(clock.now() - wall >= 25)

@@ -42,7 +42,8 @@ export function randomContract(test: Suite, make: () => Random): void {
   test('bytes have the length asked for and differ', () => {
     const random = make()
     for (const length of [0, 1, 7, 16, 10_000]) assert.is(random.bytes(length).length, length)
-    const [a, b] = [random.bytes(16), random.bytes(16)]
+    const a = random.bytes(16)
+    const b = random.bytes(16)
     assert.not.equal(a, b)
     assert.ok(new Set(random.bytes(4000)).size > 200)
   })

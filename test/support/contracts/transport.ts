@@ -82,8 +82,11 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   }
 
   test('a message reaches every subscriber with subject, payload and reply subject', async () => {
-    const [publisher, one, two] = [await connect(), await connect(), await connect()]
-    const [first, second] = [await collect(one, `${prefix}.a`), await collect(two, `${prefix}.a`)]
+    const publisher = await connect()
+    const one = await connect()
+    const two = await connect()
+    const first = await collect(one, `${prefix}.a`)
+    const second = await collect(two, `${prefix}.a`)
     publisher.publish(`${prefix}.a`, bytes('hello'), `${prefix}.answers`)
     publisher.publish(`${prefix}.a`, bytes(''))
     await until(() => first.length === 2 && second.length === 2, 'both messages at both')
@@ -124,7 +127,8 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   })
 
   test('messages of one publisher arrive in order, across subjects', async () => {
-    const [publisher, receiver] = [await connect(), await connect()]
+    const publisher = await connect()
+    const receiver = await connect()
     const found = await collect(receiver, `${prefix}.>`)
     for (let index = 0; index < 2_000; index++) {
       publisher.publish(`${prefix}.s${index % 7}`, bytes(String(index)))
@@ -183,7 +187,8 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   })
 
   test('a request is answered on its reply subject', async () => {
-    const [client, server] = [await connect(), await connect()]
+    const client = await connect()
+    const server = await connect()
     server.subscribe(`${prefix}.add`, ({ data, reply }) => {
       server.publish(reply!, bytes(String(Number(text(data)) + 1)))
     })
@@ -196,7 +201,8 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   })
 
   test('a request that nobody listens to is answered with no responders', async () => {
-    const [client, bystander] = [await connect(), await connect()]
+    const client = await connect()
+    const bystander = await connect()
     const answers = await collect(client, `${prefix}.inbox.*`)
     const overheard = await collect(bystander, `${prefix}.inbox.*`)
     client.publish(`${prefix}.nobody`, bytes('anyone?'), `${prefix}.inbox.1`)
@@ -245,7 +251,8 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   })
 
   test('each receiver may change its copy without the others seeing it', async () => {
-    const [one, two] = [await connect(), await connect()]
+    const one = await connect()
+    const two = await connect()
     const copies: string[] = []
     const spoil = ({ data }: Delivery) => {
       copies.push(text(data))
@@ -301,7 +308,8 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   })
 
   test('nothing is delivered after a subscription is closed, and others go on', async () => {
-    const [publisher, receiver] = [await connect(), await connect()]
+    const publisher = await connect()
+    const receiver = await connect()
     const kept = await collect(receiver, `${prefix}.a`)
     const found: string[] = []
     const subscription = receiver.subscribe(`${prefix}.a`, ({ data }) => {
@@ -332,7 +340,8 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   })
 
   test('flush resolves when the broker knows of everything before it', async () => {
-    const [one, two] = [await connect(), await connect()]
+    const one = await connect()
+    const two = await connect()
     const found: Delivery[] = []
     for (let round = 0; round < 20; round++) {
       one.subscribe(`${prefix}.r${round}`, (delivery) => found.push(delivery))
@@ -344,7 +353,8 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   })
 
   test('close sends what was published, tells it once, and then refuses everything', async () => {
-    const [leaving, staying] = [await connect(), await connect()]
+    const leaving = await connect()
+    const staying = await connect()
     const found = await collect(staying, `${prefix}.last`)
     const own = await collect(leaving, `${prefix}.last`)
     const statuses: ConnectionStatus[] = []
@@ -369,7 +379,8 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   })
 
   test('a broker that goes and comes back is told, and subscriptions hold again', async () => {
-    const [one, two] = [await connect(), await connect()]
+    const one = await connect()
+    const two = await connect()
     const seen = new Map<Connection, string[]>()
     for (const connection of [one, two]) {
       const types: string[] = []
@@ -424,7 +435,8 @@ export function transportContract(test: Suite, underTest: () => TransportUnderTe
   })
 
   test('a subscription that loses its permission holds again when it has it back', async () => {
-    const [one, two] = [await connect(), await connect()]
+    const one = await connect()
+    const two = await connect()
     const statuses: ConnectionStatus[] = []
     one.onStatus((status) => statuses.push(status))
     const kept = await collect(one, `${prefix}.kept`)

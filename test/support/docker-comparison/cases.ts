@@ -18,7 +18,9 @@ export interface Case {
 const by =
   (...teams: Owner[]) =>
   (keys: Case['keys']): Case => ({ keys, teams })
-const [operator, team, trusted] = [by(), by('team'), by('trusted')]
+const operator = by()
+const team = by('team')
+const trusted = by('trusted')
 
 const disk = '$LOOP'
 

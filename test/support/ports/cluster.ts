@@ -159,7 +159,8 @@ export class Cluster {
         ({ state }: Answer) => state === 'TASK_RUNNING',
       )
     const found = await until(running, { what: 'the task of the service', ...patiently })
-    const [framework, task] = [found.framework_id.value, found.task_id.value]
+    const framework = found.framework_id.value
+    const task = found.task_id.value
     this.target = {
       agent: found.agent_id.value,
       framework,

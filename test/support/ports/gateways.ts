@@ -121,7 +121,8 @@ export async function newLogin(cluster: Cluster, name: string, seconds?: number)
 let logins: Promise<Record<Credential, Login | undefined>> | undefined
 
 async function makeLogins(cluster: Cluster): Promise<Record<Credential, Login | undefined>> {
-  const [right, revoked] = [await newLogin(cluster, 'right'), await newLogin(cluster, 'revoked')]
+  const right = await newLogin(cluster, 'right')
+  const revoked = await newLogin(cluster, 'revoked')
   await cluster.manage('security revoke revoked --yes')
   const expired = await afterExpiry((seconds) => newLogin(cluster, 'expired', seconds))
   const cookies = new Map(listeners.map((port) => [port, `meseta-session-${port}=wrong`]))

@@ -130,7 +130,8 @@ export const joinPort: Port = {
   },
   async prepare(cluster) {
     const token = await newJoinToken(cluster, 'agent')
-    const [notice, ended] = [await noticeOf(cluster, 'moved'), await noticeOf(cluster, 'ended')]
+    const notice = await noticeOf(cluster, 'moved')
+    const ended = await noticeOf(cluster, 'ended')
     await cluster.manage('security revoke ended --yes')
     const revoked = await removedServer(cluster)
     const keepOpen = ({ kept }: Former) => outcomeOf(kept, `GET ${serverPaths.servers}`)

@@ -107,7 +107,8 @@ function testEndsOfLogins(test: Suite, cluster: Cluster): void {
   test('signing out ends the streams of that session only', slow, async () => {
     const { token, cookies } = await newLogin(cluster, 'cat')
     const headers = inSession(cookies.get(5050))
-    const [ofSession, ofToken] = [new Streams(headers), new Streams(bearer(token))]
+    const ofSession = new Streams(headers)
+    const ofToken = new Streams(bearer(token))
     await Promise.all([ofSession.openEvents(), ofToken.openEvents()])
     await send(await dial('127.0.0.1', 5050), 'POST /ui/sign-out', { headers })
     await endOf(ofSession)

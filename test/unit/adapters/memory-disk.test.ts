@@ -218,7 +218,8 @@ test('silent corruption is visible to readers', async () => {
   const { disk } = await make()
   await durableFile(disk, 'a')
   disk.flipBit('/root/a', 14, 3)
-  const [found, written] = [await disk.readFile('/root/a'), sectors('a')]
+  const found = await disk.readFile('/root/a')
+  const written = sectors('a')
   assert.is(found[14], written[14]! ^ 8)
   found[14] = written[14]!
   assert.equal(text(found), text(written))

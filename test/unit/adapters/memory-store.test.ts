@@ -253,7 +253,9 @@ test('a full commit queue refuses what does not fit and keeps the rest', async (
   const first = big()
   await Promise.resolve()
   await Promise.resolve()
-  const [second, third, fourth] = [big(), big(), big()]
+  const second = big()
+  const third = big()
+  const fourth = big()
   assert.is(await refusal(fourth), 'NO_SPACE')
   open()
   await Promise.all([first, second, third])

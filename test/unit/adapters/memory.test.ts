@@ -44,8 +44,10 @@ test('nothing happens before the clock advances', async () => {
 
 test('dropped messages vanish silently until the fault is removed', async () => {
   const { clock, broker, connect, collect, statuses } = network()
-  const [a, b] = [await connect('a'), await connect('b')]
-  const [found, seen] = [collect(b, 'x'), statuses(b)]
+  const a = await connect('a')
+  const b = await connect('b')
+  const found = collect(b, 'x')
+  const seen = statuses(b)
   const fault = broker.drop(about('x'))
   a.publish('x', bytes('lost'))
   await clock.settle()
@@ -110,8 +112,12 @@ test('no duplicate arrives before the original, however delayed that is', async 
 
 test('clients of two disconnected brokers do not see each other', async () => {
   const { clock, broker, connect, collect } = network()
-  const [a, b, c] = [await connect('a'), await connect('b'), await connect('c')]
-  const [atB, atC, absent] = [collect(b, 'x'), collect(c, 'x'), collect(a, 'reply')]
+  const a = await connect('a')
+  const b = await connect('b')
+  const c = await connect('c')
+  const atB = collect(b, 'x')
+  const atC = collect(c, 'x')
+  const absent = collect(a, 'reply')
   await clock.settle()
   const say = async () => {
     a.publish('x', bytes('x'), 'reply')
@@ -131,7 +137,9 @@ test('clients of two disconnected brokers do not see each other', async () => {
 
 test('a partition cuts both ways, or one, and heals', async () => {
   const { clock, broker, connect, collect } = network()
-  const [a, b, c] = [await connect('a'), await connect('b'), await connect('c')]
+  const a = await connect('a')
+  const b = await connect('b')
+  const c = await connect('c')
   const inboxes = [collect(a, 'x'), collect(b, 'x'), collect(c, 'x')]
   await clock.settle()
   const round = async () => {
@@ -156,7 +164,8 @@ test('a partition cuts both ways, or one, and heals', async () => {
 
 test('a message lost to a fault does not cause a no-responders error', async () => {
   const { clock, broker, connect, collect } = network()
-  const [a, b] = [await connect('a'), await connect('b')]
+  const a = await connect('a')
+  const b = await connect('b')
   const answers = collect(a, 'reply')
   collect(b, 'x')
   await clock.settle()
@@ -168,8 +177,11 @@ test('a message lost to a fault does not cause a no-responders error', async () 
 
 test('disconnecting one owner leaves the others connected', async () => {
   const { clock, broker, connect, collect, statuses } = network()
-  const [a, b] = [await connect('a'), await connect('b')]
-  const [found, seenByA, seenByB] = [collect(b, 'x'), statuses(a), statuses(b)]
+  const a = await connect('a')
+  const b = await connect('b')
+  const found = collect(b, 'x')
+  const seenByA = statuses(a)
+  const seenByB = statuses(b)
   await clock.settle()
   a.publish('x', bytes('on its way'))
   broker.disconnect('b')
@@ -187,7 +199,8 @@ test('disconnecting one owner leaves the others connected', async () => {
 
 test('messages in flight when a connection breaks do not arrive in the next one', async () => {
   const { clock, broker, connect, collect } = network({ latencyMs: () => 10 })
-  const [a, b] = [await connect('a'), await connect('b')]
+  const a = await connect('a')
+  const b = await connect('b')
   const found = collect(b, 'x')
   await clock.settle()
   a.publish('x', bytes('old'))
@@ -200,7 +213,8 @@ test('messages in flight when a connection breaks do not arrive in the next one'
 
 test('a subscription closed just before a cut is gone from the broker', async () => {
   const { clock, broker, connect, collect } = network()
-  const [a, b] = [await connect('a'), await connect('b')]
+  const a = await connect('a')
+  const b = await connect('b')
   const answers = collect(a, 'reply')
   const subscription = b.subscribe('x', () => assert.unreachable())
   await clock.settle()
@@ -221,8 +235,10 @@ test('a slow consumer is disconnected, told, and returns after a while', async (
     pendingBytesMax: 2_000,
     latencyMs: (_, to) => (to === 'slow' ? 100 : 0),
   })
-  const [a, slow] = [await connect('a'), await connect('slow')]
-  const [found, seen] = [collect(slow, 'x'), statuses(slow)]
+  const a = await connect('a')
+  const slow = await connect('slow')
+  const found = collect(slow, 'x')
+  const seen = statuses(slow)
   await clock.settle()
   for (let index = 0; index < 5; index++) {
     a.publish('x', new Uint8Array(600))
@@ -245,8 +261,10 @@ test('a slow consumer is disconnected, told, and returns after a while', async (
 
 test('the queue of unsent messages is bounded, and the first loss of a series is reported', async () => {
   const { clock, connect, collect, statuses } = network({ pendingBytesMax: 10_000 })
-  const [a, b] = [await connect('a'), await connect('b')]
-  const [found, seen] = [collect(b, 'x'), statuses(a)]
+  const a = await connect('a')
+  const b = await connect('b')
+  const found = collect(b, 'x')
+  const seen = statuses(a)
   await clock.settle()
   for (let index = 0; index < 100; index++) a.publish('x', new Uint8Array(1_000 - 64))
   assert.is(a.pendingBytes(), 10_000)
@@ -260,8 +278,10 @@ test('the queue of unsent messages is bounded, and the first loss of a series is
 
 test('refused operations are reported and have no effect', async () => {
   const { clock, broker, connect, collect, statuses } = network()
-  const [a, b] = [await connect('a'), await connect('b')]
-  const [heard, seen] = [collect(b, 'secret.x'), statuses(a)]
+  const a = await connect('a')
+  const b = await connect('b')
+  const heard = collect(b, 'secret.x')
+  const seen = statuses(a)
   broker.deny({ owner: 'a', operation: 'publish', subject: 'secret.>' })
   const denial = broker.deny({ owner: 'a', operation: 'subscribe', subject: 'secret.*' })
   const overheard = collect(a, 'secret.x')

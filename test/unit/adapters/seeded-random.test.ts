@@ -25,7 +25,8 @@ test('names cannot run into each other', () => {
 
 test('draws of one stream do not affect another', () => {
   const expected = draw(stream(9, 'disk'))
-  const [net, disk] = [stream(9, 'net'), stream(9, 'disk')]
+  const net = stream(9, 'net')
+  const disk = stream(9, 'disk')
   draw(net)
   assert.equal(draw(disk), expected)
 })

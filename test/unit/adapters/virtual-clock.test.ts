@@ -170,7 +170,8 @@ test('a statechart on this clock takes its delayed transitions when they are due
       done: { type: 'final' },
     },
   })
-  const [actor, cancelled] = [createActor(machine, { clock }), createActor(machine, { clock })]
+  const actor = createActor(machine, { clock })
+  const cancelled = createActor(machine, { clock })
   const entered: string[] = []
   actor.subscribe(({ value }) => entered.push(`${value} at ${clock.monotonic()}`))
   actor.start()

@@ -14,7 +14,9 @@ const user = (name: string, uid: number): User => ({
   home: `/home/${name}`,
   shell: '/bin/sh',
 })
-const [root, eve, tom] = [user('root', 0), user('eve', 1000), user('tom', 1001)]
+const root = user('root', 0)
+const eve = user('eve', 1000)
+const tom = user('tom', 1001)
 const hosts = {
   root: memoryHost({ users: [root, eve, tom] }),
   eve: memoryHost({ users: [eve, root, tom] }),

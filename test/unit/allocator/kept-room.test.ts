@@ -13,7 +13,9 @@ const relations = {
   'the same framework in another role': { ...other, isSameFramework: true },
   'the same framework and role': { isSameFramework: true, isSameTopRole: true },
 }
-const [Y, F, N] = ['always', 'if it fits at once', 'never']
+const Y = 'always'
+const F = 'if it fits at once'
+const N = 'never'
 
 // For each relation above: against an ordinary nomination, and against one within a guarantee.
 const table = [

@@ -243,7 +243,8 @@ test('other programs interfere if they take much of a machine that has little to
 const other_programs = { cores: 1.5, machine_cores: 2, interfered: true }
 
 test('a run on a busy machine says so, and is neither slower nor faster than another', () => {
-  const [idle, busy] = [result(1000, 9000), result(1000, 1000, { other_programs })]
+  const idle = result(1000, 9000)
+  const busy = result(1000, 1000, { other_programs })
   const beside = (now: OffersResult, before: OffersResult) => {
     const saved = readSaved(savedFile(reportOf(plan, [before])), plan)
     return reportOf(plan, [now], undefined, saved)

@@ -191,7 +191,8 @@ test('a command for running tasks finds the one that runs among those that have 
     framework_id: { value: 'f' },
     state,
   })
-  const [running, ended] = [task('web-2', 'TASK_RUNNING'), task('web-1', 'TASK_FINISHED')]
+  const running = task('web-2', 'TASK_RUNNING')
+  const ended = task('web-1', 'TASK_FINISHED')
   const get_tasks = { tasks: [running], unreachable_tasks: [], completed_tasks: [ended] }
   const client = { master: async () => ({ get_tasks }) } as unknown as ClusterClient
   assert.is(await findRunningTask(client, 'web'), running)
@@ -235,7 +236,8 @@ const meant = (typed: string, ...ids: string[]) =>
   ).id
 
 test('whoever sees the tasks of only one role may leave it out', () => {
-  const [own, other] = ['shop~web-0-1a790bac', 'db-0-25d8840c']
+  const own = 'shop~web-0-1a790bac'
+  const other = 'db-0-25d8840c'
   assert.is(meant('web-0', own), own)
   for (const typed of ['shop/web', 'shop/web-0', 'shop/web-0-1a', 'shop~web'])
     assert.is(meant(typed, own, other), own)
@@ -246,7 +248,8 @@ test('whoever sees the tasks of only one role may leave it out', () => {
 })
 
 test('the name of an instance means its present task, or else its last one', () => {
-  const [first, second] = ['web-1-1a790bac', 'web-1-25d8840c']
+  const first = 'web-1-1a790bac'
+  const second = 'web-1-25d8840c'
   const others = ['web-10-3b3b3b3b', 'web-admin-0-4c4c4c4c', `${second}.proxy`]
   assert.is(meant('web-1', second, `${first}!`, ...others), second)
   assert.is(meant('web-1', `${first}!`, `${second}!`, ...others), second)

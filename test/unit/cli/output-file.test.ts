@@ -9,7 +9,8 @@ const test = suite('the file that a command saves to')
 
 test('a link leads to its file, also before that exists', () => {
   const directory = temporaryDirectory('output')
-  const [link, file] = [join(directory, 'db.tar'), join(directory, 'nas/db.tar')]
+  const link = join(directory, 'db.tar')
+  const file = join(directory, 'nas/db.tar')
   symlinkSync('nas/db.tar', link)
   assert.throws(() => outputFile(link), /there is no directory .*nas/)
   mkdirSync(join(directory, 'nas'))

@@ -86,7 +86,8 @@ test("a role's reservations count as one, and those of services only if there ar
     reservations: [{ type: 'DYNAMIC', role: 'eng', ...more }],
   })
   const ofService = mem(32, { labels: { labels: [{ key: homeLabel, value: 'db-0-0123abcd' }] } })
-  const [ann, bob] = [mem(100, { principal: 'ann' }), mem(50, { principal: 'bob' })]
+  const ann = mem(100, { principal: 'ann' })
+  const bob = mem(50, { principal: 'bob' })
   const removed = (total: Resource[], wanted: Resource[]) =>
     partOf(madeByHand(reservationsOf([agent(total)])), wanted)
       .map(({ scalar }) => scalar!.value)

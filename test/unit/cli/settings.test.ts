@@ -243,7 +243,9 @@ test('the file is the named one, else the local one, else the one in the home di
 test.skipIf(rootProblem())(
   'the local file of another user is skipped with a warning, unless that user has called sudo',
   () => {
-    const [home, here, other] = [temporaryDirectory('home'), process.cwd(), 4321]
+    const home = temporaryDirectory('home')
+    const here = process.cwd()
+    const other = 4321
     mkdirSync(join(home, 'meseta'))
     writeFileSync(join(home, 'meseta', 'config.toml'), 'cluster = "home"')
     const warnings: string[] = []

@@ -52,7 +52,8 @@ function rightsOf(
   teams: TeamSettings,
   { user = 'team-shop', limits, missing, agent, ...given }: Given = {},
 ) {
-  const [command, container] = [{ user }, { type: 'MESOS' as const, ...given.container }]
+  const command = { user }
+  const container = { type: 'MESOS' as const, ...given.container }
   const own = teamConfigOf({ command, container, framework, switchUser: true, teams })
   const rights = {
     noNewPrivileges: false,

@@ -6,7 +6,8 @@ const test = suite('slots of helper programs')
 
 test('a slot goes to the next one that still waits, and only once', async () => {
   const slots = new Slots(1)
-  const [wanted, killed] = [new AbortController(), new AbortController()]
+  const wanted = new AbortController()
+  const killed = new AbortController()
   const free = await slots.take(wanted.signal)
   const gone = slots.take(killed.signal).catch((reason) => reason)
   const holders: string[] = []

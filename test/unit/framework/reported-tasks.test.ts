@@ -60,13 +60,16 @@ test('without PARTITION_AWARE, a task with a volume is lost at once, and may ret
 })
 
 test("the master's copy of an end waits for the real one, unless that was acknowledged", () => {
-  const [waiting, late] = [task({}), task({})]
+  const waiting = task({})
+  const late = task({})
   assert.equal([waiting('FINISHED', copy), waiting('FINISHED', real(1))], ['await', 'FINISHED'])
   assert.equal([late('FINISHED', copy), late('GONE', copy)], ['await', 'FINISHED'])
 })
 
 test('a real end with data follows an end that only the master has reported', () => {
-  const [gone, refused, command] = [task({}), task({}), task({})]
+  const gone = task({})
+  const refused = task({})
+  const command = task({})
   assert.equal([gone('GONE'), gone('FINISHED', real(1))], ['GONE', 'FINISHED after its loss'])
   assert.equal([refused('ERROR'), refused('ERROR', { ...real(1), data })], ['ERROR', 'ERROR'])
   assert.equal([command('FINISHED'), command('FINISHED', real(1))], ['FINISHED', 'skip'])

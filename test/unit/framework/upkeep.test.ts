@@ -9,13 +9,16 @@ import { assert, suite } from '../../support/suite.ts'
 const test = suite('upkeep of a scheduler')
 
 test('the acknowledgement of an end does not overtake a question about the task', () => {
-  const [sent, mailbox, timers] = [[], [], new Map()]
+  const sent = []
+  const mailbox = []
+  const timers = new Map()
   const cx = {
     monotonic: () => 0,
     after: (id, _delayMs, run) => timers.set(id, run),
     publish: (_subject, data) => sent.push(decode(data).value.value.type),
   }
-  const [tasks, operations] = [new KnownTasks(), new KnownOperations()]
+  const tasks = new KnownTasks()
+  const operations = new KnownOperations()
   const driver = new Driver(cx, 'f', 'call', tasks, operations, new ReportedTasks(true))
   driver.attach(
     (turn) => mailbox.push(turn),

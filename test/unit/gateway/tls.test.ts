@@ -31,7 +31,8 @@ test('a renewed certificate is used without a restart, a broken one is refused',
     const tls = await readTls({ tls_cert: certFile, tls_key: keyFile }, systemDisk)
     return tls!
   }
-  const [first, second] = [await issue(), await issue()]
+  const first = await issue()
+  const second = await issue()
   const limits = { headerBytesMax: 1000, connectionsMax: 10, tls: first }
   const address = { host: '127.0.0.1', port: 0 }
   const server = await systemHttp.listen(address, limits, () => new Response('ok'))

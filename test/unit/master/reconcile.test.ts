@@ -22,7 +22,8 @@ function slowMaster() {
     agents: new Map([['here', {}]]),
     registry: { admitted: new Map([['here', {}]]), unreachable: new Map(), gone: new Map() },
   }
-  const [slices, told] = [[], []]
+  const slices = []
+  const told = []
   let nowMs = 0
   const cx = {
     now: () => nowMs,

@@ -51,7 +51,8 @@ test('all ports lead to the ready instances of this host, else to those that are
 
 test('a task that is being replaced gets connections only while it is the last one', () => {
   const tasks = [[task(5, { current: false }), task(6)]]
-  const [before, after] = [led(tasks, [ofWeb(5)]), led(tasks, [ofWeb(5), ofWeb(6)])]
+  const before = led(tasks, [ofWeb(5)])
+  const after = led(tasks, [ofWeb(5), ofWeb(6)])
   assert.equal([behind(before, 2), behind(after, 2)], [['10.87.0.5'], ['10.87.0.6']])
   assert.match(String(staleAllPortsFlows(before, after)), '240.86.0.2,--reply-src,10.87.0.5')
 })

@@ -188,7 +188,8 @@ test("an agent's rules for forwarding move behind those that were loaded later",
       .split('\n')
       .filter((line) => line.includes('FORWARD'))
   const own = changes()
-  const [ufw, end] = ['-A FORWARD -j ufw-before-forward', '-A FORWARD -j ufw-after-logging-forward']
+  const ufw = '-A FORWARD -j ufw-before-forward'
+  const end = '-A FORWARD -j ufw-after-logging-forward'
   const ofOtherAgent = '-A FORWARD -m comment --comment meseta_b_1 -i b -j ACCEPT'
   assert.equal(changes(ufw, ...own, ofOtherAgent, end), [])
   const moved = [
@@ -214,7 +215,8 @@ test('so do those in nftables, but not behind a rule that drops the rest', async
     return input.split('\n').slice(0, -1)
   }
   const own = (await changes()).map((line) => line.replace('add rule inet t f ', ''))
-  const [deny, end] = ['ip saddr 10.0.0.9 drop', 'log prefix "left: " drop']
+  const deny = 'ip saddr 10.0.0.9 drop'
+  const end = 'log prefix "left: " drop'
   assert.equal(await changes(deny, ...own, end), [])
   assert.equal(await changes(...own, deny, end), [
     ...own.map((rule) => `insert rule inet t f position 5 ${rule}`),

@@ -7,7 +7,8 @@ import { policyRules } from '../../../src/names/policy/rules.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('names: the network policy')
-const [HERE, THERE] = ['10.0.0.1', '10.0.0.2']
+const HERE = '10.0.0.1'
+const THERE = '10.0.0.2'
 const teams = [
   { service: '@team lab', team: 'lab', uid: 1001 },
   { service: '@team shop', team: 'shop', uid: 1002 },
@@ -63,10 +64,8 @@ test("a port is closed at all addresses of its host, except those that the sende
 })
 
 test('the relay to an IPv6 host is as closed as the port behind it', () => {
-  const [from, to] = [
-    { address: '240.86.0.1', port: 40_000 },
-    { address: 'fd00::2', port: 31_000 },
-  ]
+  const from = { address: '240.86.0.1', port: 40_000 }
+  const to = { address: 'fd00::2', port: 31_000 }
   const relays = [{ protocol: 'tcp', from, to }]
   const all = closed(service('lab/db', { address: 'fd00::2' }), [], { relays })
   assert.is(all['240.86.0.1 . tcp . 40000'], 'lab')

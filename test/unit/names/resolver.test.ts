@@ -74,7 +74,8 @@ test('a name with others below it exists, and a negative answer says how long it
 })
 
 test('a slow server may still answer after the next one has been asked', async () => {
-  const [slow, silent] = [createSocket('udp4'), createSocket('udp4')]
+  const slow = createSocket('udp4')
+  const silent = createSocket('udp4')
   await Promise.all([slow, silent].map((each) => once(each.bind(0, '127.0.0.1'), 'listening')))
   const upstreams = [slow, silent].map((each) => ({ host: '127.0.0.1', port: each.address().port }))
   const options = { address: '127.0.0.1', answer: () => undefined, nextMs: 1, upstreamMs: 60_000 }

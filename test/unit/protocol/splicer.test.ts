@@ -42,7 +42,8 @@ test('texts of any length and script are spliced', () => {
 
 test('a value that was given up leaves nothing in the next one', () => {
   new Splicer().text('given up')
-  const [first, second] = [new Splicer(), new Splicer()]
+  const first = new Splicer()
+  const second = new Splicer()
   first.text('first')
   second.text('second')
   assert.equal(

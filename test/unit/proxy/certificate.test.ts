@@ -15,7 +15,9 @@ const dayMs = 86_400_000
 const authority = certificateAuthority(temporaryDirectory('certificate'))
 const read = (path: string) => readFileSync(path, 'utf8')
 const files = authority.issue('DNS:shop.example,DNS:*.shop.example', 90)
-const [issuer, leaf, key] = [read(authority.caFile), read(files.certFile), read(files.keyFile)]
+const issuer = read(authority.caFile)
+const leaf = read(files.certFile)
+const key = read(files.keyFile)
 const otherKey = read(authority.issue('DNS:other.example').keyFile)
 const beginMs = Date.parse(new X509Certificate(leaf).validFrom)
 
@@ -85,7 +87,8 @@ test('it is named before it is valid, in its last two weeks, and afterwards', ()
 })
 
 test('only the proxy that asked can read its key', () => {
-  const [asker, other] = [new Recipient(), new Recipient()]
+  const asker = new Recipient()
+  const other = new Recipient()
   const envelope = envelopeFor(asker.publicKey, Buffer.from(key))!
   assert.is(String(asker.open(envelope)), key)
   assert.is(other.open(envelope), undefined)

@@ -26,7 +26,8 @@ test('requests are shared by weight, evenly over time', () => {
 
 test('an instance that cannot be reached rests, longer each time, unless it is the only one', () => {
   const balancer = new Balancer()
-  const [a, b] = [target('a', 50), target('b', 50)]
+  const a = target('a', 50)
+  const b = target('b', 50)
   const chosen = (nowMs: number) =>
     new Set([1, 2, 3, 4].map(() => balancer.choose(route({ targets: [a, b] }), nowMs)?.task_id))
   balancer.failed(a, 0)
@@ -41,7 +42,8 @@ test('an instance that cannot be reached rests, longer each time, unless it is t
 
 test('an instance that has stopped answering gets one request in 30 s, until it answers', () => {
   const balancer = new Balancer()
-  const [a, b] = [target('a', 50), target('b', 50)]
+  const a = target('a', 50)
+  const b = target('b', 50)
   const choose = (nowMs: number, pick = {}) =>
     balancer.choose(route({ targets: [a, b] }), nowMs, pick)
   const ofTen = (nowMs: number) =>
@@ -58,7 +60,8 @@ test('an instance that has stopped answering gets one request in 30 s, until it 
 
 test('hasty clients, and long polls beside other answers, cost an instance nothing', () => {
   const balancer = new Balancer()
-  const [a, b] = [target('a', 50), target('b', 50)]
+  const a = target('a', 50)
+  const b = target('b', 50)
   balancer.answered(a, 1000)
   for (let i = 0; i < 10; i++) {
     balancer.unanswered(a, 0, 60_000)

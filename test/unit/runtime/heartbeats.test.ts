@@ -59,7 +59,8 @@ test('many peers get one each, in turns of at most some hundreds', () => {
 })
 
 test('a node with thousands of peers leaves out every second heartbeat, and so does each of them', () => {
-  const [hub, one] = [many(2001), many(0, 'p0')]
+  const hub = many(2001)
+  const one = many(0, 'p0')
   const counts = (node: typeof hub) =>
     Array.from({ length: 4 }, () => round(node).reduce((sum, count) => sum + count))
   const hearHub = () => {

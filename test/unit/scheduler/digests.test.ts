@@ -11,7 +11,8 @@ import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('digests of versions')
 
-const [app, tool] = ['docker://host:5000/app:1', 'docker://tool']
+const app = 'docker://host:5000/app:1'
+const tool = 'docker://tool'
 const [one, two, three] = ['1', '2', '3'].map((digit) => `sha256:${digit.repeat(64)}`)
 const DAY_MS = 86_400_000
 
@@ -50,7 +51,8 @@ function worked(service, digest) {
 
 test('the first instance decides the digest, and one that got another is replaced', () => {
   const service = applied({ count: 2 })
-  const [first, second] = [launch(service), launch(service)]
+  const first = launch(service)
+  const second = launch(service)
   assert.equal([first.digest, first.cached, first.pull_policy], [undefined, false, 'newer'])
   report(service, first.task, one)
   report(service, second.task, two)

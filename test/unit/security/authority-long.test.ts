@@ -116,7 +116,8 @@ for (const [name, command, expected] of commands) {
 test('commands that are started at once take turns', async () => {
   const directory = join(work, 'many')
   cpSync(whole, directory, { recursive: true })
-  const [first, second] = [Authority.open(directory), Authority.open(directory)]
+  const first = Authority.open(directory)
+  const second = Authority.open(directory)
   first?.issue({ role: 'agent', name: 'x1' }, new Date())
   second?.issue({ role: 'agent', name: 'x2' }, new Date())
   const all = Authority.open(directory)?.issued.map(({ name }) => name)

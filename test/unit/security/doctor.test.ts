@@ -73,7 +73,8 @@ test('an open broker on the network is reported as a danger', () => {
 
 test('secrets that others on the host can read are reported, with the remedy', () => {
   const directory = temporaryDirectory('secrecy')
-  const [file, folder] = [join(directory, 'a.creds'), join(directory, 'secrets')]
+  const file = join(directory, 'a.creds')
+  const folder = join(directory, 'secrets')
   writeFileSync(file, '')
   mkdirSync(folder)
   writeFileSync(join(folder, 'db'), '')

@@ -127,7 +127,8 @@ test("an image's volumes and health check count, unless the file says otherwise"
 })
 
 test('whether an image can be read this time replaces no instance', async () => {
-  const [read, unread] = [{ configs: { app: image } }, { configs: { app: null } }]
+  const read = { configs: { app: image } }
+  const unread = { configs: { app: null } }
   const known = await convert(database(), {}, read)
   const later = await again(known, database(), {}, unread)
   assert.equal([later.db, later.warnings], [known.db, []])
@@ -234,7 +235,8 @@ test('on several hosts, a folder with the data of a single instance is live, as 
   const yaml = `services:
   db: { image: app, volumes: ["./data:/data"] }
   web: { image: app, scale: 2, volumes: ["./html:/html"] }`
-  const [files, facts] = [{ 'data/dump': 'a', 'html/index': 'a' }, { localHosts: ['h1'] }]
+  const files = { 'data/dump': 'a', 'html/index': 'a' }
+  const facts = { localHosts: ['h1'] }
   const cluster = clusterWith([], facts)
   const first = await convert(yaml, files, { cluster })
   assert.equal(first.db.volumes, [`${first.directory}/data:/data`])

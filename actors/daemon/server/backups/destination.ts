@@ -55,7 +55,8 @@ export function updateDestination(host: Host, destination: Destination): void {
 
 /** The alert, if the directory shows what lies beneath the mount point of the earlier backups. */
 export function unmounted(known: Destination, present: FileSystem): CommandError | undefined {
-  const [earlier, now] = [known.file_system.mount_point, present.mount_point]
+  const earlier = known.file_system.mount_point
+  const now = present.mount_point
   if (earlier === now || !earlier.startsWith(now === '/' ? now : `${now}/`)) return undefined
   return new CommandError(
     backupCodes.unmounted,

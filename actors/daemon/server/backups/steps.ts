@@ -49,7 +49,8 @@ export async function look(state: BackupsState, signal: AbortSignal): Promise<vo
 
 function foundAt({ schedule }: Plan, savedMs: number | undefined): Found {
   if (savedMs === undefined) return { savedMs, dueMs: 0, overdueMs: 0, gaps: [] }
-  const [dueMs, overdueMs] = [schedule.dueAfter(savedMs), schedule.overdueAfter(savedMs)]
+  const dueMs = schedule.dueAfter(savedMs)
+  const overdueMs = schedule.overdueAfter(savedMs)
   return { savedMs, dueMs, overdueMs, gaps: [] }
 }
 

@@ -22,7 +22,8 @@ const ROOT = 'root'
  */
 export function defaultsOf(schema: object): ((value: unknown) => unknown) | undefined {
   if (!isObject(schema)) return undefined
-  let [count, hasDefaults] = [0, false]
+  let count = 0
+  let hasDefaults = false
   const parts = splitSchema(schema, {
     root: ROOT,
     refer: () => `part${count++}`,

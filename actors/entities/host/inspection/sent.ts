@@ -146,7 +146,9 @@ class Search {
   ): Promise<void> {
     const { cx } = this.#host
     const untilMs = cx.monotonic() + this.#searchMs
-    for (let [after, count] = ['', 0]; ;) {
+    let after = ''
+    let count = 0
+    for (;;) {
       const names = await pages(after)
       if (names.length === 0) return
       if (count > 0 && cx.monotonic() >= untilMs)

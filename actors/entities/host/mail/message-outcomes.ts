@@ -79,7 +79,8 @@ export function giveUp(
   change.effects.push(gaveUp, () =>
     failures.write(receiver.name, `gave up a message: ${reason}`, {}, 'warn'),
   )
-  const [stamp, unique] = [receiver.nextStamp(), cx.newId().slice(-12)]
+  const stamp = receiver.nextStamp()
+  const unique = cx.newId().slice(-12)
   return { is: 'given up', reason, stamp, unique, mark: markOf(receiver, isRemoved) }
 }
 

@@ -292,7 +292,8 @@ function isOver(room: Room | undefined): boolean {
  */
 function surplusOf(names: readonly string[], room: Room): string[] {
   // The tally of the discarded messages needs a variable too.
-  let [variables, bytes] = [room.variables + 1, room.bytes]
+  let variables = room.variables + 1
+  let bytes = room.bytes
   return names.filter((name) => {
     if (!isOver({ ...room, variables, bytes })) return false
     variables--

@@ -65,7 +65,8 @@ export class Erasure {
    * if nothing is left, so that the removal can follow. Call this only after the search has ended.
    */
   advance(change: Change): boolean {
-    const [instance, messages] = [this.#instance, this.#messages!]
+    const instance = this.#instance
+    const messages = this.#messages!
     // `ERASE` answers whether there was anything to erase. Messages count, even without a snapshot.
     instance.hadRemains ||= messages.length > 0
     while (messages.length > 0 && change.hasRoom)

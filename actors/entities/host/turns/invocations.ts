@@ -327,7 +327,9 @@ export class Invocations {
   #start(key: string, run: Run, standIn = this.#committed.standIns.get(key)!): void {
     if (describerOf(standIn.logic) !== undefined) return void this.#startJob(key, run, standIn)
     const { cx } = this.#host
-    const [record, failures, previous] = [this.#record, run.failures, run.span?.context]
+    const record = this.#record
+    const failures = run.failures
+    const previous = run.span?.context
     const isResumed = run.isLoaded && previous === undefined
     const span = this.#host.startSpan({ record, run: key, standIn, failures, previous, isResumed })
     const { src } = standIn.actor as { src?: unknown }
@@ -376,7 +378,8 @@ export class Invocations {
       address: addressOf(entity),
       guard: (code) => this.#host.guard(key, code),
       startSpan: () => {
-        const [record, { failures }] = [this.#record, run]
+        const record = this.#record
+        const { failures } = run
         const isResumed = run.isLoaded
         return this.#host.startSpan({
           record,

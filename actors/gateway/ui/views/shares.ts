@@ -42,7 +42,8 @@ export function shareChart({ query }: PageLocation, history: History, nowMs: num
   const adds = kind !== 'dominant'
   if (adds && omitted.length > 0) series.push(seriesOf('', 'others', sumOf(omitted)))
   if (role !== undefined && seen.has(role)) {
-    const [all, below] = [sumOf([role]), sumOf(ranked)]
+    const all = sumOf([role])
+    const below = sumOf(ranked)
     const own =
       adds && ranked.length > 0
         ? seriesOf(

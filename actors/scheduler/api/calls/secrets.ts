@@ -105,7 +105,8 @@ function plannedUpdates(state: ServicesState, name: string, isNewValue: boolean)
 }
 
 function problemOfName(fullName: string): string | undefined {
-  const [role, name] = [roleOfName(fullName), shortName(fullName)]
+  const role = roleOfName(fullName)
+  const name = shortName(fullName)
   if (role !== undefined && !ROLE.test(role)) return `${JSON.stringify(role)} must be ${ROLE_TAKES}`
   if (name.length > NAME_LENGTH_MAX)
     return `the name of a secret has at most ${NAME_LENGTH_MAX} characters`

@@ -164,7 +164,8 @@ function obsoleteOf(state: DataState, holder: Holder, keptId: string) {
 }
 
 function describer(state: DataState): (storage: NamedStorage) => WorkStorage {
-  const [all, running] = [usersOfStorage(state, 'all'), usersOfStorage(state, 'running')]
+  const all = usersOfStorage(state, 'all')
+  const running = usersOfStorage(state, 'running')
   return ({ name, size, external, binding: own, services: former = [] }) => {
     const lost = lostDataOf(state, { storage: name })?.binding
     const binding = all.get(name)?.length ? (own ?? lost) : (lost ?? own)

@@ -50,6 +50,7 @@ function rightsOf(caller: Caller | undefined) {
 function transferState({ record, bytes, total }: Transfer): WorkTransfer {
   const { id, index, phase, failure, stopped_seconds, notes } = record
   const { source, target } = partsOf(record).find((part) => part.source ?? part.target) ?? {}
-  const [from, to] = [source?.host, target?.host]
+  const from = source?.host
+  const to = target?.host
   return defined({ id, index, phase, bytes, total, notes, from, to, failure, stopped_seconds })
 }

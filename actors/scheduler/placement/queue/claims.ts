@@ -228,7 +228,8 @@ interface OpenAgents {
 function openAgents(accounts: Accounts): OpenAgents {
   const { books, offered } = accounts.input
   const byPreference: Host[][] = [[], [], [], []]
-  const [most, none] = [noAmounts(), noAmounts()]
+  const most = noAmounts()
+  const none = noAmounts()
   for (const host of accounts.capacity.hosts) {
     const isOffered = offered.has(host.id)
     const used = books.byAgent.get(host.id)?.used ?? none

@@ -265,7 +265,8 @@ class Decider implements Gate {
     if (entry.passedMs === undefined && !this.#claimed.has(waiter)) this.#unpassed.push(waiter)
     if (want === undefined || this.#accounting === undefined) return false
     const { reservations } = this.#accounting
-    const [obstacle, barriers] = [reservations.obstacleOf(want), reservations.barriersOf(want)]
+    const obstacle = reservations.obstacleOf(want)
+    const barriers = reservations.barriersOf(want)
     const claimed = this.#claimed.get(waiter) ?? 0
     const waiting = onlyAgentOf(want) ? 1 : group.pending.length - (this.#served.get(waiter) ?? 0)
     // The right to reserve does not pass from tasks that have claimed to further tasks. If a waiter

@@ -196,7 +196,8 @@ export function levelsOf(role: string): string[] {
  * `eng/web` and `lab` compete as `eng` and `lab`.
  */
 function partingLevels(a: string, b: string): [string, string] {
-  const [left, right] = [levelsOf(a), levelsOf(b)]
+  const left = levelsOf(a)
+  const right = levelsOf(b)
   const level = left.findIndex((role, index) => role !== right[index])
   return [left[level] ?? '', right[level] ?? '']
 }

@@ -256,7 +256,8 @@ export class Victims {
       const lack = addAmounts(toAmounts(want.size, most), room, -1)
       let best: { line?: Victim[]; gain: number } = { gain: 0 }
       for (const line of lines) {
-        const [victim, rival] = [line.at(-1), best.line?.at(-1)]
+        const victim = line.at(-1)
+        const rival = best.line?.at(-1)
         if (victim === undefined) continue
         const freed = freedBy(victim)
         const part = names.reduce((sum, name) => sum + Math.min(1, freed[name] / lack[name]), 0)

@@ -114,7 +114,8 @@ function targetsOf(
   const ports = versionOf(service, version)?.template.ports ?? {}
   const own = ownPorts(ports, taken)
   return Object.entries(ports).flatMap(([name, wanted]) => {
-    const [service_port, port] = [servicePortOf(wanted), taken[name]]
+    const service_port = servicePortOf(wanted)
+    const port = taken[name]
     if (service_port === undefined || port === undefined) return []
     const inner = inner_address && { inner: { address: inner_address, port: own[name] ?? port } }
     return { protocol: protocolOf(wanted), service_port, address, port, ...inner, weight, current }

@@ -43,7 +43,8 @@ export function contentsOf({ source, section, live }: SavedData, from: Source): 
 }
 
 async function sampleDump(subject: Subject): Promise<Sample | undefined> {
-  const [sampler, enough] = [new Sampler(), new AbortController()]
+  const sampler = new Sampler()
+  const enough = new AbortController()
   const timer = setTimeout(() => enough.abort(), SAMPLE_MS)
   const signal = AbortSignal.any([subject.signal, enough.signal])
   const write = (data: Uint8Array) => void (sampler.add(data) || enough.abort())

@@ -51,7 +51,9 @@ export class InstanceWatch {
   async awaitServers(indexes: Indexes, wait: Wait): Promise<Server> {
     const { client, clock, service, signal, note } = this.#restorer
     const beginMs = clock.monotonic()
-    let [noted, hinted, wasEnded] = ['', '', false]
+    let noted = ''
+    let hinted = ''
+    let wasEnded = false
     const first = await poll(clock, { everyMs: LOOK_MS, signal }, async () => {
       const servers = await this.#look(indexes)
       const patienceMs = wait.patienceMs(wasEnded)
@@ -62,7 +64,8 @@ export class InstanceWatch {
       wasEnded ||= unhealthy.some((taskId) => this.#runningSinceMs.has(taskId))
       if (isFailing && wait.isOnTrial)
         throw new CommandError('NOT_RUNNING', `it does not start: ${reason}`)
-      const [nowMs, areRunning] = [clock.monotonic(), !servers.includes(undefined)]
+      const nowMs = clock.monotonic()
+      const areRunning = !servers.includes(undefined)
       if (!areRunning && nowMs - beginMs > START_MS)
         throw new CommandError('NOT_RUNNING', `it is not running: ${reason}`)
       if (nowMs - beginMs < QUIET_MS) return undefined

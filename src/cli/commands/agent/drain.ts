@@ -62,7 +62,8 @@ const drain = clusterCommand({
 async function storageAdvice(client: ClusterClient, id: string, gone: boolean): Promise<string[]> {
   const agents = (await agentsOf(client, id)).filter((agent) => idOf(agent) === id)
   const moves = volumesOf(agents).flatMap(({ id }) => {
-    const [storage, instance] = [storageOfVolume(id), instanceOfVolume(id)]
+    const storage = storageOfVolume(id)
+    const instance = instanceOfVolume(id)
     return storage ? `storage move ${storage}` : instance ? `service move ${instance}` : []
   })
   if (moves.length === 0) return []

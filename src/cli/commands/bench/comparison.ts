@@ -71,7 +71,8 @@ export function readSaved(path: string, { benchmark, cases }: Plan): Saved {
 export function compare(result: Case & Measured, saved: Saved): Comparison | undefined {
   const before = resultFor(saved, result)
   if (before === undefined) return undefined
-  const [then, now] = [rangeOf(before), rangeOf(result)]
+  const then = rangeOf(before)
+  const now = rangeOf(result)
   const isBusy = [before, result].some(({ other_programs }) => other_programs?.interfered)
   return {
     per_second: before.per_second,

@@ -68,7 +68,8 @@ type Fact = keyof typeof labels
 /** A fact that one of them lacks is not a difference. */
 export function differencesOf(before: Described, after: Described): Differences {
   const factsOf = ({ version, environment }: Described) => ({ version, ...environment })
-  const [saved, now] = [factsOf(before), factsOf(after)]
+  const saved = factsOf(before)
+  const now = factsOf(after)
   const differs = (name: Fact) =>
     saved[name] !== undefined &&
     now[name] !== undefined &&

@@ -75,7 +75,8 @@ async function describe(client: ClusterClient, plan: Plan, name: string) {
   const withRoom = (await agentsOf(client))
     .filter(({ active }) => active)
     .map(({ agent_info, total_resources, allocated_resources }) => {
-      const [total, used] = [amountsOf(total_resources), amountsOf(allocated_resources)]
+      const total = amountsOf(total_resources)
+      const used = amountsOf(allocated_resources)
       const free = (what: string) => ((total.get(what) ?? 0) - (used.get(what) ?? 0)) / 1000
       return { ...agent_info, cpus: free('cpus'), mem: free('mem') }
     })
@@ -134,7 +135,9 @@ async function follow(
   const tasks = run.tasks.toSorted((a, b) => a.index - b.index)
   placed(tasks.map(({ hostname }) => hostname))
   progress.show(`starting on ${tasks.map(({ hostname }) => hostname).join(', ')}`)
-  let [left, rest, heardMs] = [plan.cases.length, '', performance.now()]
+  let left = plan.cases.length
+  let rest = ''
+  let heardMs = performance.now()
   let isOver = false
   const read = (text: string) => {
     const lines = (rest + text).split('\n')

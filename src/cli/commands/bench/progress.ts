@@ -45,10 +45,12 @@ export class Progress {
 
 /** Lets a new step pass at once, and the same one after a pause. */
 export function throttle(ms: number): (step: string) => boolean {
-  let [last, lastMs] = ['', 0]
+  let last = ''
+  let lastMs = 0
   return (step) => {
     if (step === last && performance.now() - lastMs < ms) return false
-    ;[last, lastMs] = [step, performance.now()]
+    last = step
+    lastMs = performance.now()
     return true
   }
 }

@@ -58,7 +58,8 @@ export function compareSingle(compared: Compared, now: Single, saved: Single): S
   const at = (result: object, path: string) =>
     path.split('.').reduce<unknown>((value, key) => Reflect.get(Object(value), key), result)
   const figures = compared.flatMap(([name, , path]) => {
-    const [before, after] = [at(saved, path), at(now, path)]
+    const before = at(saved, path)
+    const after = at(now, path)
     if (typeof before !== 'number' || typeof after !== 'number') return []
     return [[name, { saved: before, now: after, ratio: before === 0 ? null : after / before }]]
   })

@@ -32,7 +32,8 @@ export async function worker({ terminal }: Invocation<object>): Outcome {
   if (!text || !token || !MESETA_HOSTS || !MESETA_MASTER)
     throw usage('this command runs only as a task', 'Type: meseta bench offers --on-cluster')
   const { plan, addresses, version: wanted }: Orders = JSON.parse(text)
-  const [index, names] = [Number(MESETA_INDEX), MESETA_HOSTS.split(',')]
+  const index = Number(MESETA_INDEX)
+  const names = MESETA_HOSTS.split(',')
   const address = addresses[names[0]!] ?? names[0]!
   const port = Number(MESETA_MASTER.split(':').at(-1))
   const url = `nats://${token}@${isIP(address) === 6 ? `[${address}]` : address}:${port}`

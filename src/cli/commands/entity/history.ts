@@ -78,7 +78,8 @@ async function follow(
 ): Promise<void> {
   const stopped = new Promise((resolve) => signal.addEventListener('abort', resolve))
   const print = printerOf(output, terminal)
-  let [after, isLive] = [first.cursor, true]
+  let after = first.cursor
+  let isLive = true
   print(first.entries)
   while (!signal.aborted) {
     try {
@@ -87,7 +88,8 @@ async function follow(
       if (next.has_missed)
         terminal.note('Some turns are missing here: the history no longer has them.')
       print(next.entries)
-      ;[after, isLive] = [next.cursor, true]
+      after = next.cursor
+      isLive = true
     } catch (error) {
       if (signal.aborted) return
       const code = codeOf(error)
@@ -125,7 +127,8 @@ function printerOf(output: OutputFormat, terminal: Terminal) {
 }
 
 function statesOf({ before, after }: HistoryEntry): string {
-  const [from, to] = [before.join(', '), after.join(', ')]
+  const from = before.join(', ')
+  const to = after.join(', ')
   return from === to ? to || '-' : `${from} -> ${to}`.trim()
 }
 

@@ -234,7 +234,8 @@ async function repair(
 
 /** Tells on standard error how far a long repair has got. */
 function progressOf({ terminal }: Invocation<Options>, verb: string, total: number) {
-  let [done, saidMs] = [0, performance.now()]
+  let done = 0
+  let saidMs = performance.now()
   return (count: number) => {
     // A large repair that ends soon shows some progress too.
     const isStep = Math.floor((done + count) / PROGRESS_ITEMS) > Math.floor(done / PROGRESS_ITEMS)

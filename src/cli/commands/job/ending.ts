@@ -53,7 +53,8 @@ export const stopCommand = clusterCommand({
     ...yesSetting,
   },
   async run({ client, options, operands, terminal }) {
-    const [selection, targets] = [new Selection(options), targetsOf(operands)]
+    const selection = new Selection(options)
+    const targets = targetsOf(operands)
     const indexes = indexesOf(options.index)
     checkChoice(targets.length, selection)
     if (options.all && targets.some(({ numbers }) => numbers.length > 0))
@@ -122,7 +123,8 @@ export const rmCommand = clusterCommand({
   shared: roleSetting,
   own: { ...selectSettings, ...yesSetting },
   async run({ client, options, operands, terminal }) {
-    const [selection, given] = [new Selection(options), namesIn(operands)]
+    const selection = new Selection(options)
+    const given = namesIn(operands)
     checkChoice(given.length, selection)
     const remove = async (name: string) => {
       await callScheduler(client, RemoveJob, { remove_job: { name } })
@@ -168,7 +170,8 @@ function checkChoice(names: number, { isEmpty }: Selection): void {
 function indexesOf(given: readonly string[]): number[] {
   const all = namesIn(given).flatMap((text) => {
     const [, from, to = from] = /^\s*(\d+)(?:\s*-\s*(\d+))?\s*$/.exec(text) ?? []
-    const [first, last] = [Number(from), Number(to)]
+    const first = Number(from)
+    const last = Number(to)
     if (last >= COUNT_MAX)
       throw usage(`--index: no array has a task ${last}; the highest index is ${COUNT_MAX - 1}`)
     if (!(first <= last))

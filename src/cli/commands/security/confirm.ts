@@ -31,7 +31,8 @@ export const confirmCommand = command({
     const place = placeOf(options.dir, terminal)
     const authority = place.open()
     const waiting = place.isShared ? waitingLogins(authority) : []
-    const [chosen, refused] = [namesIn(operands), namesIn([options.except]).filter(Boolean)]
+    const chosen = namesIn(operands)
+    const refused = namesIn([options.except]).filter(Boolean)
     // A mistyped name after --except would let its login return.
     const unknown = [...chosen, ...refused].find((name) => !waiting.some((x) => x.name === name))
     if (unknown !== undefined)

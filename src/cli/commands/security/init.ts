@@ -80,7 +80,8 @@ export const initCommand = command({
     checkCluster(options.name)
     if (reservedClusterNames.includes(options.name))
       throw usage(`--cluster-name: ${options.name} is reserved for the subjects of answers`)
-    const [masters, agents] = [listOf(options.masters), listOf(options.agents)]
+    const masters = listOf(options.masters)
+    const agents = listOf(options.agents)
     for (const name of [...masters, ...agents, 'admin']) checkName(name)
     const twice = [...agents, 'admin'].find((name) => masters.includes(name))
     if (twice !== undefined || agents.includes('admin'))
@@ -202,7 +203,8 @@ function checkStep(authority: Authority): Step {
 /** The next steps for a running cluster that has got other masters or brokers. */
 function stepsAfterChange(authority: Authority, former: Omit<NewAuthority, 'cluster'>): string {
   const { brokers, masters } = authority
-  const [known, present] = [former.brokers.map(addressOf), brokers.map(addressOf)]
+  const known = former.brokers.map(addressOf)
+  const present = brokers.map(addressOf)
   const outdated = [
     ...(isDeepStrictEqual(known, present) ? [] : [`the brokers ${known.join(',')}`]),
     ...(isDeepStrictEqual(former.masters, masters)

@@ -98,7 +98,8 @@ export const pull = clusterCommand({
 async function refuseSkippedJobs(client: ClusterClient, due: readonly Row[]): Promise<void> {
   for (const { service, name: image } of due) {
     const { document, service: state } = await describeService(client, service)
-    const [project, role] = [projectOf(document), roleOfName(state.name)]
+    const project = projectOf(document)
+    const role = roleOfName(state.name)
     if (project === undefined || role === undefined) continue
     for (const job of await namesInRole(client, 'job', role)) {
       const found = await unlessMissing(describeJob(client, qualifyName(job, role)))

@@ -78,7 +78,8 @@ export function modeOf(service: Value): 'replicated' | 'global' | 'replicated-jo
 }
 
 export function countOf(service: Value): number {
-  const [replicas, scale] = [service.get('deploy', 'replicas'), service.get('scale')]
+  const replicas = service.get('deploy', 'replicas')
+  const scale = service.get('scale')
   if (replicas && scale && replicas.count() !== scale.count())
     throw scale.error('differs from deploy.replicas')
   return (replicas ?? scale)?.count() ?? 1

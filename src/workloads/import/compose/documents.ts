@@ -36,7 +36,8 @@ export function groupsOf(kinds: ReadonlyMap<Member, Kind>): Group[] {
   return [...kinds].flatMap(([main, kind]) => {
     if (kind !== 'service' && kind !== 'job') return []
     const sidecars = inOrder(ofKind('sidecar').filter(({ joins }) => joins === main.key))
-    const [init, seen] = [[] as Member[], new Set<Member>()]
+    const init = [] as Member[]
+    const seen = new Set<Member>()
     const visit = ({ dependencies }: Member) => {
       for (const { key } of dependencies.filter(isAwaited)) {
         const found = ofKind('init').find((each) => each.key === key)
@@ -280,7 +281,8 @@ function preStartOf({ value, task, env }: Member, findings: Findings): Fields {
   const steps = (value.get('pre_start')?.items() ?? []).map((step, index) => {
     step.get('per_replica')
     findings.warn(step.at, 'becomes an init task: it runs whenever an instance starts')
-    const [image, command] = [step.get('image')?.text(), step.get('command')]
+    const image = step.get('image')?.text()
+    const command = step.get('command')
     const more = step.get('environment')?.plain() ?? {}
     const pairs = Array.isArray(more)
       ? more.map((each) => each.split(/=(.*)/s))

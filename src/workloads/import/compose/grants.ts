@@ -16,7 +16,8 @@ export interface SecretSource {
 /** With the place that names its file, or else with its content. */
 export function configOf(entry: Value, project: Project) {
   const { definition, target } = granted('configs', entry, '/', project)
-  const [file, content] = [definition.get('file'), definition.get('content')]
+  const file = definition.get('file')
+  const content = definition.get('content')
   definition.get('name')
   const mode = entry.isTable ? entry.get('mode') : undefined
   if (mode !== undefined)

@@ -75,7 +75,8 @@ export function checkGroups(
 
 /** In Docker, each container has its anonymous volumes for itself. */
 function checkAnonymous(group: Group, findings: Findings): void {
-  const [members, kept] = [membersOf(group), storageOf(group)]
+  const members = membersOf(group)
+  const kept = storageOf(group)
   for (const { key, mounts } of members) {
     for (const own of mounts.own.filter(({ source }) => source === undefined)) {
       const { at, target } = own

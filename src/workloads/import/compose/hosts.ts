@@ -36,7 +36,8 @@ function wishOf(service: Value): string | undefined {
 
 /** Whether its own instances are meant for different hosts, where they cannot share storage. */
 export function isOnManyHosts(service: Value): boolean {
-  const [placement, own] = [service.get('deploy', 'placement'), service.get('x-meseta')]
+  const placement = service.get('deploy', 'placement')
+  const own = service.get('x-meseta')
   if (modeOf(service) === 'global' || own?.get('mode')?.content === 'global') return true
   if (own?.has('count') || own?.has('scale')) return true
   return countOf(service) > 1 && (placement !== undefined || own?.has('place') === true)

@@ -144,7 +144,8 @@ function convert(
   const found = new Map<Group, Port[]>()
   const work = groups.flatMap((group): Converted[] => {
     const { kind, main } = group
-    const [name, at] = [nameOf(main.key), main.value]
+    const name = nameOf(main.key)
+    const at = main.value
     const needed = [...needsOf(group, groups)]
     const after = needed
       .filter(([other]) => other.kind === 'service')
@@ -296,7 +297,8 @@ export function namesIn({ services, inactive, top }: Project) {
     (top.get(section)?.entries() ?? [])
       .filter(([, each]) => isExternal(each) === external)
       .map(([key, definition]) => definedName(key, definition))
-  const [own, external] = [named('volumes', false), named('volumes', true)]
+  const own = named('volumes', false)
+  const external = named('volumes', true)
   return {
     work: [...services.keys(), ...inactive.keys()].map(nameOf),
     secrets: named('secrets', false),

@@ -219,7 +219,8 @@ export class Mounts {
     const mounted = this.#stores.inside(mount).map(({ source }) => source)
     const holes = this.#holesOf(mount)
     return (existsSync(path) ? readdirSync(path).sort() : []).flatMap((name): Piece[] => {
-      const [inner, source] = [`${target}/${name}`, join(path, name)]
+      const inner = `${target}/${name}`
+      const source = join(path, name)
       if (isEmptyFolder(source) || this.#all.some((each) => each.target === inner)) return []
       const isOpen = mounted.some((each) => each === source || isBelow(each, source))
       return isOpen && statSync(source).isDirectory()

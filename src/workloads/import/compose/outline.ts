@@ -38,7 +38,8 @@ export function outlineOf(key: string, value: Value, project: Project, site: Sit
   const { findings } = project
   const image = findings.attempt(() => imageOf(key, value, project, site.images)) ?? ''
   const stored = storedAs(key, site.cluster)
-  const [build, former] = [value.get('build'), stored?.task.image]
+  const build = value.get('build')
+  const former = stored?.task.image
   // Somebody else may have published an image under that name.
   if (
     build &&
@@ -133,10 +134,8 @@ function networkOf(service: Value, project: Project): Pick<Outline, 'net' | 'joi
 }
 
 function restartOf(service: Value): Outline['restart'] {
-  const [own, swarm] = [
-    service.get('restart'),
-    service.get('deploy', 'restart_policy', 'condition'),
-  ]
+  const own = service.get('restart')
+  const swarm = service.get('deploy', 'restart_policy', 'condition')
   const at = swarm ?? own
   if (at === undefined || at.text() === '') return undefined
   if (/^(?:no|none|false)$/.test(at.text())) return { at, policy: 'no' }

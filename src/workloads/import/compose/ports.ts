@@ -21,7 +21,8 @@ export function portName({ protocol, number }: Port): string {
 export function parsePorts(text: string): Port[] | undefined {
   const [, first, last = first, name = 'tcp'] =
     /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/i.exec(text) ?? []
-  const [from, to] = [Number(first), Number(last)]
+  const from = Number(first)
+  const to = Number(last)
   if (!(from > 0 && from <= to && to <= 65_535 && to - from < RANGE_MAX)) return undefined
   const protocol = name.toLowerCase() as Port['protocol']
   return Array.from({ length: to - from + 1 }, (_, index) => ({ protocol, number: from + index }))

@@ -73,7 +73,8 @@ export function loadProject(files: readonly ComposeFile[], options: ProjectOptio
   const top = load(files, { ...given, environment })
   const chosen = options.profiles?.length ? options.profiles : [environment.get('COMPOSE_PROFILES')]
   const profiles = chosen.flatMap((each = '') => each.split(',')).map((each) => each.trim())
-  const [services, inactive] = [new Map<string, Value>(), new Map<string, Value>()]
+  const services = new Map<string, Value>()
+  const inactive = new Map<string, Value>()
   for (const [key, service] of top.get('services')?.entries() ?? []) {
     const own = (service.get('profiles')?.items() ?? []).map((each) => each.text())
     const isActive = own.length === 0 || ['*', ...own].some((each) => profiles.includes(each))

@@ -21,7 +21,8 @@ function filled(service: Value, key: string): Value | undefined {
  * @param images the registry or the directory that has the built images
  */
 export function imageOf(name: string, service: Value, project: Project, images?: string): string {
-  const [image, build] = [filled(service, 'image'), service.get('build')]
+  const image = filled(service, 'image')
+  const build = service.get('build')
   const platform = filled(service, 'platform')
   if (platform !== undefined && !/^linux\b/.test(platform.text()))
     project.findings.refuse(platform.at, 'is not Linux, and agents run only programs for Linux')

@@ -5,7 +5,8 @@ import { assert, suite } from '../../../support/suite.ts'
 const test = suite('proxies of downloads')
 
 test('each scheme has its own proxy, lower case wins, and all_proxy is the default', () => {
-  const [http, https] = [new URL('http://files/a'), new URL('https://files/a')]
+  const http = new URL('http://files/a')
+  const https = new URL('https://files/a')
   const env = { http_proxy: 'one:3128', HTTP_PROXY: 'http://two' }
   assert.equal([proxyFor(http, env), proxyFor(https, env)], ['http://one:3128', undefined])
   assert.is(proxyFor(https, { ...env, ALL_PROXY: 'http://three' }), 'http://three')

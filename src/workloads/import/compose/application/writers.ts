@@ -113,7 +113,8 @@ function statOf({ source }: Write) {
 }
 
 function isSameFile(a: Write, b: Write): boolean {
-  const [first, second] = [statOf(a), statOf(b)]
+  const first = statOf(a)
+  const second = statOf(b)
   return first !== undefined && first.ino === second?.ino && first.dev === second.dev
 }
 
