@@ -1,135 +1,18 @@
 /**
  * Runs benchmarks, each in a fresh process on compiled code, and summarises the results.
- *
- * npm run bench -- [names] [--quick] [--json FILE] [options of a benchmark]
- *
- * Without names all are run, except `sharing`. `--quick` only checks that they work; its figures mean
- * little. `--json` writes all figures to one file, with the commit and the machine. The other options
- * go to the one named benchmark that has them: see docs/internals/benchmarks.md.
+ * support/options.ts has the usage, and docs/internals/benchmarks.md the method.
  */
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { cpus, platform, release } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { fairTimeout } from '../test/support/fair-time.ts'
+import { benchmarks, help, ownOptions, usage } from './support/options.ts'
 import { REPEATS } from './support/sharing/workload.ts'
 
-/** In the order in which they run: first what users notice most. */
-const benchmarks = [
-  'offers',
-  'launch',
-  'executors',
-  'saturation',
-  'failover',
-  'answers',
-  'scale',
-  'sizes',
-  'services',
-  'plan',
-  'arrays',
-  'queue',
-  'replay',
-  'traffic',
-  'names',
-  'gateway',
-  'gateway-tasks',
-  'sdk',
-  'python',
-  'pool',
-  'proxy',
-  'output',
-  'memory',
-  'agent-memory',
-  'allocator',
-  'allocation',
-  'bookkeeping',
-  'registrar',
-  'actors',
-  'entities',
-  'entity-reads',
-  'entity-outage',
-  'entity-overload',
-  'frozen-disk',
-  'tracing',
-  'log',
-  'responsiveness',
-  'idle',
-  'security',
-  'sharing',
-]
 /** It installs engines and takes long, so it runs only if it is named. */
 const onRequest = 'sharing'
-/** The options that are passed on: the name of the value, if there is one, and the benchmarks that have them. */
-const ownOptions: Readonly<Record<string, { value?: string; names: readonly string[] }>> = {
-  agents: {
-    value: 'N',
-    names: ['offers', 'gateway', 'sdk', 'sizes', 'scale', 'memory', 'saturation', 'replay'],
-  },
-  busy: { value: 'N', names: ['failover'] },
-  codecs: { names: ['launch'] },
-  changed: { value: 'PERCENT', names: ['sdk'] },
-  chart: { value: 'FILE', names: ['gateway', 'sharing', 'saturation', 'replay'] },
-  cpus: { value: 'N', names: ['replay'] },
-  exclusive: { names: ['offers'] },
-  frameworks: { value: 'N', names: ['offers'] },
-  'in-flight': { value: 'N', names: ['log'] },
-  'interval-ms': { value: 'N', names: ['offers'] },
-  jobs: { value: 'N', names: ['replay'] },
-  'linger-ms': { value: 'N', names: ['log'] },
-  load: { value: 'PERCENT', names: ['replay'] },
-  loads: { value: 'PERCENTS', names: ['saturation'] },
-  log: { value: 'FILE', names: ['replay'] },
-  mem: { value: 'MB', names: ['replay'] },
-  mesos: { value: 'PROGRAM', names: ['gateway', 'gateway-tasks'] },
-  only: {
-    value: 'PART',
-    names: ['entities', 'entity-reads', 'entity-outage', 'entity-overload', 'tracing', 'log'],
-  },
-  part: { value: 'PART', names: ['actors', 'answers', 'failover', 'launch', 'sizes'] },
-  profile: {
-    value: 'DIR',
-    names: [
-      'offers',
-      'launch',
-      'executors',
-      'gateway',
-      'proxy',
-      'services',
-      'arrays',
-      'sizes',
-      'entities',
-      'responsiveness',
-    ],
-  },
-  repeats: {
-    value: 'N',
-    names: [
-      'gateway',
-      'gateway-tasks',
-      'python',
-      'pool',
-      'executors',
-      'sharing',
-      'saturation',
-      'tracing',
-      'services',
-      'arrays',
-      'sizes',
-      'responsiveness',
-    ],
-  },
-  rounds: { value: 'N', names: ['names'] },
-  rows: { value: 'PATTERN', names: ['responsiveness'] },
-  seconds: { value: 'N', names: ['names'] },
-  seed: { value: 'N', names: ['replay'] },
-  services: { value: 'N', names: ['names'] },
-  sizes: { value: 'LIST', names: ['responsiveness'] },
-  skip: { value: 'N', names: ['replay'] },
-  small: { names: ['sharing'] },
-  speedup: { value: 'N', names: ['replay'] },
-  transport: { value: 'LIST', names: ['gateway'] },
-}
 /** Quick runs, whose figures mean nothing, share the machine. */
 const jobs = { quick: 3, full: 1 }
 /** Maximum duration of a benchmark, ms of fair time, after which it counts as hanging. */
@@ -151,12 +34,8 @@ const { values: flags, positionals } = usable(() =>
   parseArgs({
     allowPositionals: true,
     options: {
-      ...Object.fromEntries(
-        Object.entries(ownOptions).map(([option, { value }]) => [
-          option,
-          { type: value === undefined ? 'boolean' : 'string' } as const,
-        ]),
-      ),
+      ...Object.fromEntries([...ownOptions].map(([option, { type }]) => [option, { type }])),
+      help: { type: 'boolean', default: false },
       quick: { type: 'boolean', default: false },
       json: { type: 'string' },
       repeats: { type: 'string' },
@@ -167,7 +46,17 @@ const { values: flags, positionals } = usable(() =>
 process.exitCode = await main()
 
 async function main(): Promise<number> {
-  for (const [option, { names }] of Object.entries(ownOptions)) {
+  const known = Object.keys(benchmarks)
+  const unknown = positionals.find((name) => !known.includes(name))
+  if (unknown !== undefined) {
+    process.stderr.write(`there is no benchmark ${unknown}; there are ${known.join(', ')}\n`)
+    return 2
+  }
+  if (flags.help) {
+    process.stdout.write(help(positionals.length > 0 ? positionals : known))
+    return 0
+  }
+  for (const [option, { names }] of ownOptions) {
     if (!(option in flags) || positionals.filter((name) => names.includes(name)).length === 1)
       continue
     process.stderr.write(`--${option} needs the name of one benchmark: ${names.join(' or ')}\n`)
@@ -175,12 +64,6 @@ async function main(): Promise<number> {
   }
   const build = [join(root, 'src', 'build.mjs'), '--development']
   if (spawnSync(process.execPath, build, { stdio: 'inherit' }).status !== 0) return 1
-  const known = benchmarks.filter((name) => existsSync(join(compiled, `${name}.js`)))
-  const unknown = positionals.find((name) => !known.includes(name))
-  if (unknown !== undefined) {
-    process.stderr.write(`there is no benchmark ${unknown}; there are ${known.join(', ')}\n`)
-    return 2
-  }
   const outcomes: Outcome[] = []
   const usual = known.filter((name) => name !== onRequest)
   const names = (positionals.length > 0 ? positionals : usual).values()
@@ -206,12 +89,7 @@ function usable<T>(parse: () => T): T {
   try {
     return parse()
   } catch (error) {
-    const usage = 'npm run bench -- [names] [--quick] [--json FILE] [options of a benchmark]'
-    const options = Object.entries(ownOptions).map(
-      ([option, { value = '', names }]) =>
-        `  ${`--${option} ${value}`.padEnd(20)}${names.join(', ')}\n`,
-    )
-    process.stderr.write(`${(error as Error).message}\n${usage}\n${options.join('')}`)
+    process.stderr.write(`${(error as Error).message}\n${usage}`)
     process.exit(2)
   }
 }
@@ -228,7 +106,7 @@ async function runOne(name: string): Promise<Outcome> {
   if (flags.quick) args.push('--quick')
   if (wantsJson) args.push('--json')
   for (const [option, value] of Object.entries(flags))
-    if (ownOptions[option]?.names.includes(name))
+    if (ownOptions.get(option)?.names.includes(name))
       args.push(value === true ? `--${option}` : `--${option}=${value}`)
   const begin = performance.now()
   const child = spawn(process.execPath, args, {

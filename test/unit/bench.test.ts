@@ -1,7 +1,8 @@
 /** The program that runs benchmarks, as somebody who mistypes sees it. */
 import { spawnSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readdirSync, readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { benchmarks, ownOptions } from '../../benchmarks/support/options.ts'
 import { encode } from '../../protocol/encoding/codec.ts'
 import { AnswerSampler } from '../../src/bench/answer-times.ts'
 import { frameIn } from '../../src/bench/faults/relay.ts'
@@ -10,40 +11,41 @@ import { assert, suite } from '../support/suite.ts'
 
 const test = suite('bench')
 const root = join(import.meta.dirname, '..', '..')
+const slow = { timeoutMs: 60_000 }
 
-function mistype() {
-  const args = ['--import', 'tsx', 'benchmarks/run.ts', '--nosuch']
-  return spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' })
+function bench(...args: string[]) {
+  const program = ['--import', 'tsx', 'benchmarks/run.ts']
+  return spawnSync(process.execPath, [...program, ...args], { cwd: root, encoding: 'utf8' })
 }
 
-/** Each option of a list with each of its benchmarks, as in `--busy failover`. */
-function pairs(text: string, row: RegExp): string[] {
-  return [...text.matchAll(row)]
-    .flatMap(([, option, names = '']) =>
-      names.split(', ').map((name) => `${option} ${name.replaceAll('`', '')}`),
-    )
-    .sort()
-}
-
-test('an unknown option is named, together with the existing ones', {
-  timeoutMs: 60_000,
-}, () => {
-  const { status, stderr } = mistype()
+test('an unknown option is named, together with the usage', slow, () => {
+  const { status, stderr } = bench('--nosuch')
   assert.is(status, 2)
   assert.match(stderr, /^Unknown option '--nosuch'.*\n.*--quick/)
 })
 
-test('it takes the options that the manual lists, and each benchmark declares its own', {
-  timeoutMs: 60_000,
-}, () => {
-  const page = readFileSync(join(root, 'docs/internals/benchmarks.md'), 'utf8')
-  const taken = pairs(mistype().stderr, /^ {2}(--[a-z-]+) [A-Z]* +(.+)$/gm)
-  assert.ok(taken.includes('--frameworks offers'))
-  assert.equal(taken, pairs(page, /^\| `(--[a-z-]+)[^|]*\| ([^|]+) \|/gm))
-  const undeclared = taken.filter((pair) => {
-    const [option = '', name] = pair.split(' ')
-    const source = readFileSync(join(root, 'benchmarks', `${name}.ts`), 'utf8')
-    return !new RegExp(`\\b${option.slice(2)}'?: \\{ type:`).test(source)
+test('--help lists the options of the named benchmark, and of no other', slow, () => {
+  const { status, stdout } = bench('failover', '--help')
+  assert.is(status, 0)
+  assert.match(stdout, /\n\nfailover\n {2}--part PART .*\n {2}--busy N .*\n$/)
+})
+
+test('every program in benchmarks/ is listed', () => {
+  const programs = readdirSync(join(root, 'benchmarks'))
+    .filter((file) => file.endsWith('.ts') && file !== 'run.ts')
+    .map((file) => basename(file, '.ts'))
+  assert.equal(Object.keys(benchmarks).sort(), programs.sort())
+})
+
+test('each benchmark declares the options that are passed on to it', () => {
+  assert.equal(ownOptions.get('frameworks'), { type: 'string', names: ['offers'] })
+  const undeclared = [...ownOptions].flatMap(([option, { type, names }]) => {
+    const declaration = new RegExp(`\\b${option}'?: \\{ type: '${type}'`)
+    return names
+      .filter(
+        (name) => !declaration.test(readFileSync(join(root, `benchmarks/${name}.ts`), 'utf8')),
+      )
+      .map((name) => `${name} --${option}`)
   })
   assert.equal(undeclared, [])
 })

@@ -32,7 +32,7 @@ export interface Workload {
   readonly leftOut: { readonly incomplete: number; readonly tooLarge: number }
 }
 
-/** The options of the command, which docs/internals/benchmarks.md explains. */
+/** The options of the command, which ../options.ts explains. */
 export interface Choices {
   readonly jobs: number
   readonly skip?: number | undefined
