@@ -1,6 +1,8 @@
 /**
  * Turns a seed into a plan. Each subject is drawn from its own stream, and each kind of disturbance
  * may be absent, because some bugs only show in calm conditions.
+ *
+ * Only a minority of the log's replicas ever has a damaged disk.
  */
 import { stream } from '../../src/adapters/index.ts'
 import type { Random } from '../../src/runtime/ports.ts'

@@ -1,4 +1,10 @@
-/** How long the calls of a world's ports take (src/adapters/memory/timing.ts). */
+/**
+ * How long the calls of a world's ports take (src/adapters/memory/timing.ts).
+ *
+ * The steps have a random stream of their own, so `--instant` leaves the rest of a plan unchanged.
+ * Calls that are synchronous in the real ports, such as signals, take no time. A killed process
+ * ends at once, although the kernel needs a moment.
+ */
 import { stream } from '../../src/adapters/index.ts'
 import { pick } from './chance.ts'
 

@@ -52,6 +52,8 @@ const kinds = Object.entries({
  * also move money (money.ts): `money`, and `overflow`, whose state cannot keep all that is given up. In
  * `unhealthy`, a first update never passes its health check, and a second one does. `overload` begins with overload.ts.
  * `jobs` adds a scheduler, workflows that use it (cluster-jobs.ts), and an update.
+ * In `large`, the log is compacted while a replica is away. In `long`, a node is frozen for longer than entities
+ * remember callers. In `split`, a node loses the other nodes, but keeps some of its callers.
  */
 export function drawPlan(seed: string) {
   const draw = stream(seed, 'plan')

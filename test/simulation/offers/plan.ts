@@ -1,4 +1,11 @@
-/** Turns a seed into a small cluster whose frameworks get in each other's way. */
+/**
+ * Turns a seed into a small cluster whose frameworks get in each other's way.
+ *
+ * There is one master, up to four agents, and sometimes quotas. No time-out returns an offer.
+ * Frameworks need CPUs, memory, a GPU or a port, or gather offers for a gang, and think for up to
+ * 15 s about each offer. Others never answer, decline everything, or freeze. Some plans add floods
+ * of short tasks, or are duels of two frameworks.
+ */
 import { stream } from '../../../src/adapters/index.ts'
 import type { Random } from '../../../src/runtime/ports.ts'
 import { pick } from '../chance.ts'

@@ -71,7 +71,13 @@ const idleMs = 10_000
 
 const scalars = ['cpus', 'mem', 'gpus'] as const
 
-/** O1, O2, O10: a task that fits and is within its share starts in bounded time. */
+/**
+ * A task or gang that fits starts in bounded time.
+ *
+ * - O1: within 30 s plus four times the thinking of all frameworks.
+ * - O2: within 5 s, if it is within its share and all who wait answer at once.
+ * - O10: within 13 s plus twice the thinking, for a requested gang within its share with one rival.
+ */
 export class Waits {
   /** Whether a job had a right to start at the last look. A flood never ends, so it does not count. */
   isAnyDue = false

@@ -1,4 +1,10 @@
-/** Submits the work of a plan to a cluster in memory, as its users would, and records what happens. */
+/**
+ * Submits the work of a plan to a cluster in memory, as its users would, and records what happens.
+ *
+ * No node or network fails. The rules see only the processes on the hosts and the answers of
+ * `meseta queue`, and share no code with the scheduler. That command refreshes the scheduler's
+ * view, so in some worlds nobody runs it.
+ */
 import { crc32 } from 'node:zlib'
 import type { QueueEntry, WorkCall } from '../../../protocol/work/index.ts'
 import type { Behaviour } from '../../../src/adapters/index.ts'

@@ -1,4 +1,14 @@
-/** One run of real daemons on simulated computers: a new cluster, and then some changes under faults. */
+/**
+ * One run of real daemons on simulated computers: a new cluster, and then some changes under
+ * faults.
+ *
+ * The changes are joins, removals, lost servers, revocations, new keys and addresses, clones,
+ * restores, hanging processes and failing backups. A fault strikes just before a write. The
+ * operator repeats a failed command, and adds `--replace` if the message says so.
+ *
+ * The models in twins/ act on the files and command lines that the daemons give them. This world
+ * has no tasks, no HTTP tokens and no wrong clocks.
+ */
 import { pick } from '../chance.ts'
 import { failureOf } from '../history.ts'
 import type { Outcome, RunOptions } from '../outcome.ts'

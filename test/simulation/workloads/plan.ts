@@ -1,4 +1,10 @@
-/** Turns a seed into a cluster with schedulers, its faults, and what its users do. */
+/**
+ * Turns a seed into a cluster with schedulers, its faults, and what its users do.
+ *
+ * The faults lose no data. Three services depend on each other, and some of their versions crash
+ * late, never get ready or fail at once. `work:calm` has no faults, so every run must finish there.
+ * In `work:keys`, copies of submissions arrive late.
+ */
 import { stream } from '../../../src/adapters/index.ts'
 import type { Random } from '../../../src/runtime/ports.ts'
 import { pick } from '../chance.ts'

@@ -1,4 +1,9 @@
-/** The simulator of services and jobs, and of their data. */
+/**
+ * The simulator of services and jobs, and of their data.
+ *
+ * In `data`, nodes crash but the network works. Some of its seeds run the worlds `data:restore`
+ * (restore-plan.ts) and `data:loss` (loss-plan.ts) instead.
+ */
 import { drawHealthyIoMs } from '../io-time.ts'
 import { serve } from '../runner.ts'
 import { drawDataPlan } from './data-plan.ts'
