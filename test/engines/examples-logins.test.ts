@@ -1,7 +1,7 @@
 /** The frameworks of the manual and of `examples/` on a server of `meseta init`, each under a login. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { natsTransport } from '../../src/adapters/nats/nats.ts'
 import { mesetaCommand, userEnvironment } from '../support/cluster.ts'
@@ -87,13 +87,9 @@ test.after.each(async () => {
 test.after(() => server.stop())
 
 asRoot('an admin issues logins, and adds a member', slow, async () => {
-  writeFileSync(
-    join(copies, 'hello.mjs'),
-    snippetOf('README.md', /hello\.mjs`:\s+```js\n(.*?)```/s),
-  )
   saveFilesOf('start/tutorial.md', copies)
   await server.start('init')
-  for (const name of 'hello json plain shop sdk till sized pod moving words'.split(' ')) {
+  for (const name of 'json plain shop sdk till sized pod moving words'.split(' ')) {
     const { stdout, stderr } = await server.try(`security issue framework ${name}`)
     const printed = [...(stdout + stderr).matchAll(/(MESETA_NATS_\w+)=(\S+)/g)]
     logins[name] = Object.fromEntries(printed.map((each) => each.slice(1)))
@@ -107,8 +103,6 @@ asRoot('an admin issues logins, and adds a member', slow, async () => {
 asRoot("those with only a NATS client run under a framework's login", slow, async () => {
   await underLogin('json', 'json-framework.mjs').ends(/json-\S+ TASK_FINISHED/)
   await underLogin('plain', 'plain-framework.mts').ends(/plain-\S+ TASK_FINISHED/)
-  await underLogin('hello', 'hello.mjs').says(/TASK_FINISHED/)
-  await server.run('framework teardown hello --yes')
 })
 
 asRoot(
@@ -173,13 +167,14 @@ asRoot(
   },
 )
 
-asRoot("a member runs the README's framework, and a signal reaches it", slow, async () => {
-  const readme = asAnn('hello', 'hello.mjs')
-  await readme.says(/TASK_FINISHED/)
-  const { code, stderr } = await meseta(['framework', 'teardown', 'hello', '--yes'], ann)
+asRoot('a member runs frameworks, and a signal reaches them', slow, async () => {
+  await asAnn('bare', 'json-framework.mjs').ends(/TASK_FINISHED/)
+  const mover = asAnn('mover', 'moving-framework.mts')
+  await mover.says(/service-1 TASK_RUNNING/)
+  mover.child.kill('SIGTERM')
+  await mover.ends(/TASK_RUNNING/, 143)
+  const { code, stderr } = await meseta(['framework', 'teardown', 'mover', '--yes'], ann)
   assert.is(code, 0, stderr)
-  readme.child.kill('SIGTERM')
-  await readme.ends(/TASK_RUNNING/, 143)
 })
 
 asRoot('a member runs frameworks with volumes and a state, without an admin', slow, async () => {

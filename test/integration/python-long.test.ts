@@ -124,20 +124,17 @@ test.after(async () => {
   await secured.end()
 })
 
-test("it has Meseta's version, and the pages show its tested examples", () => {
+test("it has Meseta's version, and its guide shows the tested examples", () => {
   assert.match(read('src/python/pyproject.toml'), `\nversion = "${version}"\n`)
   const names = ['hello-framework', 'workers-framework', 'pool']
   const examples = names.map((name) => read(`examples/${name}.py`))
-  const blocksOf = (page: string) => read(page).match(/(?<=^```python\n).*?(?=^```)/gms) ?? []
-  for (const page of ['README.md', 'docs/develop/python.md']) {
-    assert.ok(blocksOf(page).length > 0, page)
-    for (const text of blocksOf(page))
-      assert.ok(
-        examples.some((each) => each.includes(text)),
-        text,
-      )
-  }
-  assert.ok(blocksOf('README.md')[0]!.trimEnd().split('\n').length < 25)
+  const blocks = read('docs/develop/python.md').match(/(?<=^```python\n).*?(?=^```)/gms) ?? []
+  for (const text of blocks)
+    assert.ok(
+      examples.some((each) => each.includes(text)),
+      text,
+    )
+  assert.ok(blocks[0]!.trimEnd().split('\n').length < 25)
 })
 
 withPython(
@@ -170,7 +167,7 @@ withPython("the manual's framework sends its executor, and reads the results", s
   await scores.ends(0, /^bad food and awful wine \{'score': -3\}$/m)
 })
 
-withPython("the README's framework runs twice under a login of another name", slow, async () => {
+withPython("the guide's framework runs twice under a login of another name", slow, async () => {
   for (const _ of ['first', 'second']) {
     const hello = new Program('shop', 'examples/hello-framework.py')
     await hello.ends(0, /TASK_FINISHED\n$/)

@@ -119,7 +119,10 @@ test("the README's framework runs after the printed line", slow, async () => {
     output += text
   })
   try {
-    await until(() => output.includes('launching on agent-1'), { what: 'an offer', ...patiently })
+    await until(() => /launching on agent-1.*TASK_FINISHED/s.test(output), {
+      what: 'a task',
+      ...patiently,
+    })
   } finally {
     child.kill()
   }
