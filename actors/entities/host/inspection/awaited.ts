@@ -13,9 +13,9 @@ import { jobOf } from '../../store/jobs.ts'
 import { ticketOf } from '../../store/queue.ts'
 import { isStoredReference, replaced } from '../../xstate/references.ts'
 import type { StoredChild, StoredSnapshot, StoredTree } from '../../xstate/stored.ts'
-import { failureOf } from '../turns/attempts.ts'
+import { failureOf } from '../invocations/attempts.ts'
+import type { Slots } from '../invocations/slots.ts'
 import type { Instance } from '../turns/instance.ts'
-import type { Slots } from '../turns/slots.ts'
 
 /**
  * Describes each invocation that the record lists as running. The first status that applies counts:

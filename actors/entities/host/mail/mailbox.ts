@@ -13,7 +13,7 @@
  */
 import type { EntityAddress } from '../../../../protocol/entities/index.ts'
 import { sentMsOfMail } from '../../store/record.ts'
-import { backoffMs } from '../turns/attempts.ts'
+import { backoffMs } from '../invocations/attempts.ts'
 
 /**
  * Once this many messages are held, new mail is not tried either, which bounds the memory of a

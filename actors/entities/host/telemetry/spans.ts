@@ -43,8 +43,8 @@ import type { Commit } from '../../store/storage.ts'
 import { isMessage, isReminder } from '../../store/stored-messages.ts'
 import { traceOf, traceOfRun, withTrace } from '../../store/traces.ts'
 import { isQuery } from '../inspection/queries.ts'
+import type { Invoked } from '../invocations/invocations.ts'
 import type { Item } from '../turns/inbox.ts'
-import type { Invoked } from '../turns/invocations.ts'
 
 /** What gets a turn: a request, mail or an invocation's event, a timer, or a deferred message. */
 export type Work = Item | Timer | Deferred

@@ -53,10 +53,10 @@ import {
 } from '../../store/record.ts'
 import type { MachineLogic } from '../../xstate/machine.ts'
 import type { Tree } from '../../xstate/tree.ts'
+import { keepFailing } from '../invocations/attempts.ts'
+import type { Invocations, Verdict } from '../invocations/invocations.ts'
 import { releaseMissing } from '../mail/message-outcomes.ts'
-import { keepFailing } from './attempts.ts'
 import { revealsCreation } from './first-turn.ts'
-import type { Invocations, Verdict } from './invocations.ts'
 import { isRemoval, operate } from './operations.ts'
 import { type Cause, recordFailure, recordTurn } from './recording.ts'
 

@@ -6,8 +6,8 @@
 import { EntityChanged } from '../../../../protocol/entities/index.ts'
 import { troublesOf } from '../inspection/inspection.ts'
 import type { Deliveries } from '../mail/deliveries.ts'
-import type { ActivationHost } from './activation-host.ts'
-import type { Instance } from './instance.ts'
+import type { ActivationHost } from '../turns/activation-host.ts'
+import type { Instance } from '../turns/instance.ts'
 
 /**
  * Reports one successful commit.

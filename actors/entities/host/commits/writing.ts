@@ -10,14 +10,21 @@
  * An *invocation* is a promise or callback that the entity's machine has started. *Receipts* are
  * the stored answers that make a repeated request take effect once (receipts.ts).
  */
-import { failureOf, wantedRuns } from '../host/turns/attempts.ts'
-import type { Instance } from '../host/turns/instance.ts'
-import { Change, EXCESS } from './change.ts'
-import { dueMsOf, jobOf, matchJobs } from './jobs.ts'
-import { placesOf, storeQueued, type Wanted } from './queue.ts'
-import { storeEmitted } from './recent-views.ts'
-import { dueName, ENTITY_PREFIX, type EntityRecord, encodeStored, FORMAT } from './record.ts'
-import { expiryMsOf, updateIndex } from './state-index.ts'
+
+import { Change, EXCESS } from '../../store/change.ts'
+import { dueMsOf, jobOf, matchJobs } from '../../store/jobs.ts'
+import { placesOf, storeQueued, type Wanted } from '../../store/queue.ts'
+import { storeEmitted } from '../../store/recent-views.ts'
+import {
+  dueName,
+  ENTITY_PREFIX,
+  type EntityRecord,
+  encodeStored,
+  FORMAT,
+} from '../../store/record.ts'
+import { expiryMsOf, updateIndex } from '../../store/state-index.ts'
+import { failureOf, wantedRuns } from '../invocations/attempts.ts'
+import type { Instance } from '../turns/instance.ts'
 
 /**
  * Adds the record and its variables to a commit. If nothing has changed, nothing is added, and the
