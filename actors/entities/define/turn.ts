@@ -55,6 +55,7 @@ const STAMP_BYTES = 32
 
 /** What an invocation has sent. `run` is the invocation's id, and `trace` its trace context. */
 export interface InvocationEvent extends Sent {
+  readonly kind: 'event'
   readonly run: string
   /** The span of the invocation, and the `src` that names it in spans. */
   readonly trace?: TraceContext | undefined

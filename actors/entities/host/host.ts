@@ -373,6 +373,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
       // A query is about many entities of a type, so it needs no activation.
       if (isQuery(attempt)) return new Query(host, host.types.get(to.entity)!).serve(attempt)
       const request: Request = {
+        kind: 'request',
         attempt,
         held: cx.hold(),
         from: cx.from,

@@ -194,7 +194,7 @@ export class RecordSweep {
     const active = host.find(address)
     // Opening migrates `loaded.record` in place, so `stored` keeps what the replicated state has.
     const stored = { ...loaded.record }
-    const { instance, deliveries } = openEntity(address, loaded, host, () => {})
+    const { instance, deliveries } = openEntity(address, loaded, host)
     const { type, record, problem, receipts } = instance
     const isBusy = active?.isBusy
     if (!problem) for (const job of record.jobs ?? []) host.jobs.verify(address, job)

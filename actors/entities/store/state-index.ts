@@ -15,11 +15,21 @@
  * entities that long afterwards.
  */
 import { createHash } from 'node:crypto'
-import type { Instance } from '../host/turns/instance.ts'
+import type { AskError } from '../../../src/runtime/index.ts'
+import type { Hosted } from '../define/turn.ts'
 import type { StoredSnapshot } from '../xstate/stored.ts'
 import type { Change } from './change.ts'
 import { decodeData } from './data.ts'
 import { addressOf, type EntityRecord, sortable } from './record.ts'
+
+/** What the index needs of an entity in memory. */
+interface Indexed {
+  readonly name: string
+  readonly type: Hosted
+  readonly record: EntityRecord
+  readonly nowMs: number
+  readonly problem: AskError | undefined
+}
 
 /** Which states of a machine are active, and whether the machine has finished. */
 export interface Position {
@@ -34,7 +44,7 @@ const EMPTY = new Uint8Array()
 /**
  * The position in a record. An entity that does not exist, or has no machine, has no active states.
  */
-export function positionOf({ type }: Instance, { snapshot }: EntityRecord): Position {
+export function positionOf({ type }: Indexed, { snapshot }: EntityRecord): Position {
   if (snapshot === undefined || type.machine === undefined) return NOWHERE
   const { value, status } = decodeData(snapshot) as StoredSnapshot
   return { active: pathsIn(value), isDone: status === 'done' }
@@ -57,7 +67,7 @@ export function indexPrefix(label: string, path: string): string {
  * variable of `open` stays with its time. A state that is left and entered again within one commit
  * keeps its time too.
  */
-export function updateIndex(instance: Instance, change: Change): void {
+export function updateIndex(instance: Indexed, change: Change): void {
   if (!isTracked(instance)) return
   const { record } = instance
   const { left, added, isFinished } = differenceOf(instance)
@@ -83,7 +93,7 @@ export function updateIndex(instance: Instance, change: Change): void {
  * after `keepFinishedMs` is lowered from 30 days to 1 day, the stored time to wake is too late. An
  * entity with a `problem` cannot be written, and so never counts.
  */
-export function isIndexOutdated(instance: Instance): boolean {
+export function isIndexOutdated(instance: Indexed): boolean {
   if (!isTracked(instance) || instance.problem !== undefined) return false
   const { finished_ms, due_ms = Number.POSITIVE_INFINITY } = instance.record
   const { left, added, isFinished } = differenceOf(instance)
@@ -94,13 +104,13 @@ export function isIndexOutdated(instance: Instance): boolean {
 /**
  * When a finished entity is removed. Infinite if it has not finished, or without `keepFinishedMs`.
  */
-export function expiryMsOf({ record, type }: Instance): number {
+export function expiryMsOf({ record, type }: Indexed): number {
   if (record.finished_ms === undefined) return Number.POSITIVE_INFINITY
   return Math.ceil(record.finished_ms + (type.keepFinishedMs ?? Number.POSITIVE_INFINITY))
 }
 
 /** Whether the entity has been finished for `keepFinishedMs`, and must be removed now. */
-export function isExpired(instance: Instance, nowMs: number): boolean {
+export function isExpired(instance: Indexed, nowMs: number): boolean {
   if (expiryMsOf(instance) > nowMs || instance.problem !== undefined) return false
   // A migration may have moved the machine out of its final state since `finished_ms` was stored.
   return positionOf(instance, instance.record).isDone
@@ -110,13 +120,13 @@ export function isExpired(instance: Instance, nowMs: number): boolean {
  * Whether the type uses the index or `keepFinishedMs`, or the record has remains of either. For all
  * other entities, a commit saves the work of decoding the snapshot.
  */
-function isTracked({ type, record }: Instance): boolean {
+function isTracked({ type, record }: Indexed): boolean {
   const stored = record.entered ?? record.finished_ms
   return type.isIndexed || type.keepFinishedMs !== undefined || stored !== undefined
 }
 
 /** Compares the stored index with the snapshot: which states were left, and which were entered. */
-function differenceOf(instance: Instance) {
+function differenceOf(instance: Indexed) {
   const { type, record } = instance
   const { active, isDone } = positionOf(instance, record)
   const wanted = type.isIndexed ? active : []

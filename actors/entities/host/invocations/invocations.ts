@@ -343,7 +343,7 @@ export class Invocations {
         // The work is done, so the slot is free at once, and not only after the result's commit.
         this.#release(run)
       }
-      this.#host.hear({ ...sent, run: key, trace: span?.context, src })
+      this.#host.hear({ ...sent, kind: 'event', run: key, trace: span?.context, src })
     }
     const actor = new Outside(standIn, () => this.#committed.tree, send)
     const timeoutMs = run.limits?.timeoutMs
@@ -394,7 +394,14 @@ export class Invocations {
         const trace = traceOfRun(this.#record, key)
         const sent = resultFor(standIn, ending)
         this.#release(run)
-        this.#host.hear({ ...sent, run: key, trace, src, job: defined({ key: job.key, id }) })
+        this.#host.hear({
+          ...sent,
+          kind: 'event',
+          run: key,
+          trace,
+          src,
+          job: defined({ key: job.key, id }),
+        })
       },
     })
     run.actor = attempt

@@ -34,7 +34,7 @@ import { decodeData } from '../../store/data.ts'
 import { type Deferred, nameOf, type Timer } from '../../store/record.ts'
 import { isMessage, type MessageOutcome, release, TAKEN } from '../../store/stored-messages.ts'
 import { backoffMs } from '../invocations/attempts.ts'
-import type { Instance } from '../turns/instance.ts'
+import type { Instance, TurnResult } from '../turns/instance.ts'
 import { type Cause, recordFailure } from '../turns/recording.ts'
 import type { Hold, Mail } from './mailbox.ts'
 import { giveUp } from './message-outcomes.ts'
@@ -71,6 +71,24 @@ interface Failure {
   readonly message: string
   /** The machine's state defers the message, but the record has no room to keep the message. */
   readonly isDeferred?: boolean
+}
+
+interface MessageResult extends TurnResult {
+  /** Absent if the message was taken or deferred. */
+  readonly failure?: Failure
+}
+
+export interface MailResult extends TurnResult {
+  /**
+   * Why the mail stays in its mailbox, and which later mail of the same sender must wait too. Absent
+   * if the mail leaves with the change, because it is taken, given up, or moved into the record.
+   */
+  readonly hold?: Hold
+}
+
+export interface UndeferResult extends TurnResult {
+  /** The machine's state still defers the message, so the message got no turn. */
+  readonly isDeferred: boolean
 }
 
 export class Deliveries {
@@ -110,33 +128,33 @@ export class Deliveries {
     return original ? [] : this.#unblocked(record.deferred)
   }
 
-  /**
-   * Gives one piece of mail its turn. Returns undefined if the mail leaves the mailbox with
-   * `change`, because the mail is taken, given up, or moved into the record. Otherwise returns a
-   * hold, which says why the mail stays, and which later mail of the same sender must wait too.
-   */
-  receive({ name, version, value: event, mailbox }: Mail, change: Change): Hold | undefined {
-    const leave = (outcome: MessageOutcome) =>
-      void release({ to: mailbox.address, event, variable: { name, version } }, outcome, change)
+  /** Gives one piece of mail its turn, unless the mail must wait. */
+  receive({ name, version, value: event, mailbox }: Mail, change: Change): MailResult {
+    const leave = (outcome: MessageOutcome, turn?: Turn): MailResult => {
+      release({ to: mailbox.address, event, variable: { name, version } }, outcome, change)
+      return { turn }
+    }
     const decoded = this.#read(event)
     const { type, sender, misfit } = decoded
-    if (misfit !== undefined)
-      return { type, sender, reason: misfit, blocks: decoded.blocksNothing ? 'none' : 'sender' }
+    if (misfit !== undefined) {
+      const blocks = decoded.blocksNothing ? 'none' : 'sender'
+      return { hold: { type, sender, reason: misfit, blocks } }
+    }
     // Mail waits behind a misfit of its sender in the record, and behind the sender's earlier mail
     // whose hold blocks it. Failing and deferred messages in the record do not block mail.
     const blocks = this.#waitsInRecord(sender) ? 'sender' : mailbox.blockOf(sender, type)
-    if (blocks !== 'none') return { type, sender, blocks }
+    if (blocks !== 'none') return { hold: { type, sender, blocks } }
 
-    const failure = this.#run(decoded, change, () => {})
-    if (failure === undefined) return leave(TAKEN)
+    const { turn, failure } = this.#run(decoded, change, () => {})
+    if (failure === undefined) return leave(TAKEN, turn)
     const reason = failure.message
     // Only mail of the same type waits behind a deferred message. Another type may be the very
     // message that moves the machine to a state that takes the deferred message.
-    if (failure.isDeferred) return { type, sender, reason, blocks: 'type' }
-    const hold = (blocks: Hold['blocks']): Hold => {
+    if (failure.isDeferred) return { hold: { type, sender, reason, blocks: 'type' } }
+    const hold = (blocks: Hold['blocks']): MailResult => {
       const failed = { work: name, error: reason, failures: 1, isGivenUp: false }
       recordFailure(this.#instance, causeOf(decoded), failed, change)
-      return { type, sender, reason, blocks }
+      return { hold: { type, sender, reason, blocks } }
     }
     // Mail for version 3 may throw on version 2 only because version 2 is too old. So the mail
     // stays in the mailbox, uses up no attempts, and waits for version 3. This holds only for mail:
@@ -149,25 +167,25 @@ export class Deliveries {
   }
 
   /**
-   * Offers a deferred message to the machine again. Returns false if the machine's state still
-   * defers the message. Otherwise the message leaves the deferred list, even if its turn fails.
+   * Offers a deferred message to the machine again. Unless the machine's state still defers the
+   * message, it leaves the deferred list, even if its turn fails.
    */
-  undefer(deferred: Deferred, change: Change): boolean {
+  undefer(deferred: Deferred, change: Change): UndeferResult {
     const instance = this.#instance
     const decoded = this.#read(deferred.event)
     try {
       const turn = instance.begin()
       if (turn.snapshot !== undefined && instance.type.logic.defers?.(turn, decoded.message!))
-        return false
+        return { isDeferred: true }
     } catch {
       // The turn below throws the same error, and reports it.
     }
     const others = instance.record.deferred.filter((each) => each !== deferred)
-    const failure = this.#run(decoded, change, (turn) => (turn.deferred = others))
-    if (failure === undefined) return true
+    const { turn, failure } = this.#run(decoded, change, (turn) => (turn.deferred = others))
+    if (failure === undefined) return { isDeferred: false, turn }
     instance.record.deferred = others
     this.#failInRecord(decoded, failure, change)
-    return true
+    return { isDeferred: false }
   }
 
   /**
@@ -175,20 +193,21 @@ export class Deliveries {
    * message may be given up instead. A timer of the machine itself, such as `after`, is never given
    * up, because the machine would then stay in its state for ever.
    */
-  fire(timer: Timer, change: Change): void {
+  fire(timer: Timer, change: Change): TurnResult {
     const instance = this.#instance
     const others = instance.record.timers.filter((each) => each !== timer)
     const decoded = isMessage(timer) ? this.#read(timer.event) : undefined
-    const failure = decoded
+    const { turn, failure } = decoded
       ? this.#run(decoded, change, (turn) => (turn.timers = others))
       : instance.fire(timer, change)
-    if (failure === undefined) return
+    if (failure === undefined) return { turn }
     instance.record.timers = others
     if (decoded) this.#failInRecord(decoded, failure, change, timer)
     else {
       this.#record({ kind: 'timer', event: timer.id }, timer, failure, false, change)
       this.#postpone(timer, failure, change)
     }
+    return {}
   }
 
   /** Decodes a stored message, and checks it against the messages that this version declares. */
@@ -224,22 +243,22 @@ export class Deliveries {
   }
 
   /**
-   * Runs the turn for a message. Returns undefined if the message was taken or deferred.
+   * Runs the turn for a message.
    * @param remove takes the message from the list in which it has waited. `remove` changes only the
    *   turn, so the record keeps the message if the turn throws
    */
-  #run(decoded: DecodedMessage, change: Change, remove: (turn: Turn) => void): Failure | undefined {
+  #run(decoded: DecodedMessage, change: Change, remove: (turn: Turn) => void): MessageResult {
     const instance = this.#instance
     const { type, event, message } = decoded
     let isDeferred = false
-    const failure = instance.attempt(causeOf(decoded), change, (turn) => {
+    const { turn, failure } = instance.attempt(causeOf(decoded), change, (turn) => {
       if (message === undefined) throw new Error(decoded.misfit)
       remove(turn)
       turn.taken = event
       isDeferred = instance.take(turn, message) === 'deferred'
       if (isDeferred) turn.deferred = [...turn.deferred, { type, event }]
     })
-    return failure && { ...failure, isDeferred }
+    return failure === undefined ? { turn } : { failure: { ...failure, isDeferred } }
   }
 
   /**

@@ -196,7 +196,7 @@ class MailReader {
         // Since the listing, the message may have been taken, or its receiver may have moved.
         if (value === undefined || !host.owns(mailbox.address)) continue
         if (!batches.has(mailbox)) batches.set(mailbox, [])
-        batches.get(mailbox)!.push({ name, mailbox, version, value })
+        batches.get(mailbox)!.push({ kind: 'mail', name, mailbox, version, value })
       }
       for (const [{ address }, mail] of batches) host.activate(address).deliver(mail)
       then(variables.length < wanted.length ? names[variables.length - 1] : undefined)

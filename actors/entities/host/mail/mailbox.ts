@@ -41,6 +41,7 @@ export interface Hold {
 
 /** One encoded message, with the name and the version of the variable that it was read from. */
 export interface Mail {
+  readonly kind: 'mail'
   readonly name: string
   readonly version: string
   readonly value: Uint8Array

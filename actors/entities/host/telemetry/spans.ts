@@ -47,7 +47,10 @@ import type { Invoked } from '../invocations/invocations.ts'
 import type { Item } from '../turns/inbox.ts'
 
 /** What gets a turn: a request, mail or an invocation's event, a timer, or a deferred message. */
-export type Work = Item | Timer | Deferred
+export type Work =
+  | Item
+  | { readonly kind: 'timer'; readonly timer: Timer }
+  | { readonly kind: 'deferred'; readonly deferred: Deferred }
 
 export class HostSpans {
   readonly #tracing: ActorTracing
@@ -83,30 +86,45 @@ export class HostSpans {
 
   /** Starts the span of a turn. The kind of work decides the span's name and parent. */
   turn(address: EntityAddress, work: Work): Span {
-    // A request: the turn is a child of the request's span.
-    if ('attempt' in work)
-      return this.#start(work.trace, () =>
-        internal(`turn ${this.#methodOf(address, work.attempt.message)}`, address),
-      )
-    // An event of an invocation, such as the result of a promise.
-    if ('run' in work)
-      return this.#start(work.trace, () =>
-        internal(`turn ${address.entity}/${nameOfHeard(work)}`, address),
-      )
-    const event = 'value' in work ? work.value : work.event
+    switch (work.kind) {
+      case 'request':
+        return this.#start(work.trace, () =>
+          internal(`turn ${this.#methodOf(address, work.attempt.message)}`, address),
+        )
+      case 'event':
+        return this.#start(work.trace, () =>
+          internal(`turn ${address.entity}/${nameOfHeard(work)}`, address),
+        )
+      case 'timer':
+        return this.#timerTurn(address, work.timer)
+      case 'mail':
+        return this.#messageTurn(address, work.value, 1)
+      case 'deferred':
+        return this.#messageTurn(address, work.deferred.event, 1)
+    }
+  }
+
+  /**
+   * A timer or a reminder begins a new trace, and only links to the turn that has set it. Otherwise
+   * a timer of 30 days would make that turn's trace last 30 days.
+   */
+  #timerTurn(address: EntityAddress, timer: Timer): Span {
+    const { id, event, failures = 0 } = timer
+    const attempt = failures + 1
+    // A message from another entity waits in a timer after its turn has failed.
+    if (isMessage(timer) && !isReminder(event)) return this.#messageTurn(address, event, attempt)
+    return this.#start(undefined, () => ({
+      ...internal(`timer ${address.entity}/${nameOfTimer(timer)}`, address, {
+        'meseta.timer.id': id,
+        'meseta.attempt': attempt,
+      }),
+      links: [traceOf(event)],
+    }))
+  }
+
+  /** A message from another entity continues the trace of its sender. */
+  #messageTurn(address: EntityAddress, event: Uint8Array, attempt: number): Span {
     const cause = traceOf(event)
-    const attempt = 'set_ms' in work ? (work.failures ?? 0) + 1 : 1
-    // A timer or a reminder begins a new trace, and only links to the turn that has set it.
-    // Otherwise a timer of 30 days would make that turn's trace last 30 days.
-    if ('set_ms' in work && (!isMessage(work) || isReminder(event)))
-      return this.#start(undefined, () => ({
-        ...internal(`timer ${address.entity}/${nameOfTimer(work)}`, address, {
-          'meseta.timer.id': work.id,
-          'meseta.attempt': attempt,
-        }),
-        links: [cause],
-      }))
-    // A message from another entity continues the trace of its sender.
     return this.#start(cause, () => {
       const { type, from } = read(event)
       const own = { 'meseta.sender': from && nameOf(from), 'meseta.attempt': attempt }

@@ -96,10 +96,7 @@ export class Telemetry implements TurnObserver {
   /**
    * Adds spans to a commit that is about to be sent. Without tracing, returns the commit as it is.
    */
-  committing(
-    { address }: { readonly address: EntityAddress },
-    commit: Commit | undefined,
-  ): Commit | undefined {
-    return commit && this.spans ? this.spans.commit(address, commit) : commit
+  committing(address: EntityAddress, commit: Commit): Commit {
+    return this.spans?.commit(address, commit) ?? commit
   }
 }

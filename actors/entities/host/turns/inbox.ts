@@ -61,7 +61,7 @@ export class Inbox {
    */
   get nextAttempt(): Attempt | undefined {
     const [next] = this.#items
-    return next !== undefined && 'attempt' in next ? next.attempt : undefined
+    return next?.kind === 'request' ? next.attempt : undefined
   }
 
   /** The lanes in which this inbox has work. */
@@ -91,7 +91,7 @@ export class Inbox {
     const { attempt } = request
     if (!attempt.is_repeated) return undefined
     const isEarlier = (item: Item) =>
-      'attempt' in item &&
+      item.kind === 'request' &&
       isSameRequest(item.attempt, attempt) &&
       item.attempt.serial < attempt.serial
     for (const items of [this.#items, this.#late]) {
@@ -111,7 +111,8 @@ export class Inbox {
     if (this.#isFixed) return
     const answerMs = isOverloaded ? ANSWER_MS : 0
     const isLate = (item: Item): item is Request =>
-      'attempt' in item && item.untilMs - nowMs <= Math.min(answerMs, item.attempt.timeout_ms / 2)
+      item.kind === 'request' &&
+      item.untilMs - nowMs <= Math.min(answerMs, item.attempt.timeout_ms / 2)
     if (this.#items.some(isLate)) {
       this.#late.push(...this.#items.filter(isLate))
       this.#items = this.#items.filter((item) => !isLate(item))
@@ -136,13 +137,15 @@ export class Inbox {
 
   /** Removes and returns all mail, for an entity that cannot take any. */
   takeMail(): Mail[] {
-    const mail = this.#items.filter((item) => 'value' in item)
-    this.#items = this.#items.filter((item) => !('value' in item))
+    const mail = this.#items.filter((item) => item.kind === 'mail')
+    this.#items = this.#items.filter((item) => item.kind !== 'mail')
     return mail
   }
 }
 
-/** The lane of an item. The lane `promises` has the events of all kinds of invocation. */
-export function laneOf(item: Item): Lane {
-  return 'attempt' in item ? 'requests' : 'run' in item ? 'promises' : 'mail'
+/** The lane `promises` has the events of all kinds of invocation. */
+const LANES = { request: 'requests', mail: 'mail', event: 'promises' } as const
+
+export function laneOf({ kind }: Item): Lane {
+  return LANES[kind]
 }

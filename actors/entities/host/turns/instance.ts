@@ -1,20 +1,10 @@
 /**
  * An instance is an entity in memory: its record, and the turns that change the record. Nothing
- * here waits, or uses the network or a disk. activation.ts loads the record and commits the
- * changes.
+ * here waits, or uses the network or a disk.
  *
- * - The record is what is stored of an entity: its snapshot (the encoded state), its timers, its
- *   deferred messages and its receipts.
- * - A turn is one run of the entity's code. The code works on a `Turn`, and only `#finish` copies
- *   the result into the record. So a turn that throws leaves the snapshot as it was.
- * - A `Change` collects what turns write, and their effects, such as answers. The effects happen
- *   once the change is committed.
- * - A caller repeats a request until it is answered, and each try is an attempt. A receipt
- *   remembers the answer, so that the request takes effect only once. A key is a name that the user
- *   gives to a request for the same purpose, and also works across callers.
- * - A held request is taken, and is answered in a later turn. A deferred message is not taken yet,
- *   and waits until the machine enters a state that takes it.
- * - An invocation is a promise, callback or observable of a machine, and a run is its id.
+ * The entity's code works on a `Turn`, and only `#finish` copies the result into the record. So a
+ * turn that throws leaves the snapshot as it was. A turn that has finished is returned, and
+ * turn-runner.ts delivers its messages and answers after the commit.
  */
 import { CREATE, DISCARD, type EntityAddress, REMOVE } from '../../../../protocol/entities/index.ts'
 import { failure } from '../../../../protocol/errors.ts'
@@ -70,6 +60,30 @@ const RUN_BYTES = 4_000
  */
 export type Served = Uint8Array | 'held' | 'deferred' | { readonly unavailable: string }
 
+/** What came of a piece of work. */
+export interface TurnResult {
+  /** The finished turn. Absent if the work needed no turn, or if its turn has failed. */
+  readonly turn?: Turn | undefined
+}
+
+export interface RequestResult extends TurnResult {
+  readonly served: Served
+}
+
+export interface FallibleResult extends TurnResult {
+  /** Why the turn has failed. */
+  readonly failure?: AskError
+}
+
+/** What came of a request that has no receipt. */
+interface Execution extends TurnResult {
+  /** Null if the request is held. */
+  readonly answer: Uint8Array | 'deferred' | null
+  readonly hasEffect: boolean
+  /** The request was refused because it needs a later version of the entity's code. */
+  readonly isTooNew?: boolean
+}
+
 export class Instance {
   readonly address: EntityAddress
   readonly name: string
@@ -102,19 +116,15 @@ export class Instance {
   /** Caches `kindOf` by run, because finding the kinds restores the whole machine. */
   #kinds: ReadonlyMap<string, InvocationKind> | undefined
   readonly env: TurnEnvironment
-  readonly #taken: (turn: Turn, change: Change) => void
 
-  /** @param taken is called for each turn that has not thrown, and adds its effects to the change */
   constructor(
     address: EntityAddress,
     { record, pages }: { readonly record: EntityRecord; readonly pages: Key[][] },
     env: TurnEnvironment,
-    taken: (turn: Turn, change: Change) => void,
   ) {
     this.address = address
     this.type = env.types.get(address.entity)!
     this.env = env
-    this.#taken = taken
     this.record = record
     this.receipts = new Receipts(address, record, pages, this.type)
     this.name = nameOf(address)
@@ -146,38 +156,39 @@ export class Instance {
    * otherwise with a turn. Example: request 7 adds 10 to a balance, and its answer is lost. The
    * second attempt finds the receipt for 7, and gets the same answer. The balance rises only once.
    */
-  serve(attempt: Attempt, change: Change): Served {
+  serve(attempt: Attempt, change: Change): RequestResult {
     const { receipts } = this
     const { message, key, is_repeated } = attempt
     const nowMs = this.env.cx.now()
     const known = receipts.find(attempt, nowMs)
-    if (known instanceof Uint8Array) return known
+    if (known instanceof Uint8Array) return { served: known }
     // An entity with a problem can still be removed, because that needs none of its code.
-    if (this.problem !== undefined && !isRemoval(message)) return refusal(this.problem)
-    if (known === 'ended') return { unavailable: 'its caller has ended this request' }
+    if (this.problem !== undefined && !isRemoval(message)) return { served: refusal(this.problem) }
+    if (known === 'ended') return { served: { unavailable: 'its caller has ended this request' } }
     const keyed = key === undefined ? undefined : receipts.findKey(key, nowMs)
     // The request was taken and held. Its key may have the answer by now.
-    if (known === null) return keyed?.answer ?? 'held'
+    if (known === null) return { served: keyed?.answer ?? 'held' }
     // The request was first sent 10 minutes ago or more, so its receipt may be gone. A turn could
     // make the request take effect twice. Only a known key still tells what happened.
     if (known === 'expired' && keyed === undefined) {
       const message = `the request is too old to tell whether ${this.name} has taken it. Check the clocks`
-      return refusal({ code: 'TIMEOUT', message })
+      return { served: refusal({ code: 'TIMEOUT', message }) }
     }
     if (known === 'forgotten' && keyed === undefined) {
       // The record has dropped receipts to make room, and this request's may have been among them.
       // A first attempt is turned away, because only its caller knows whether another attempt
       // followed. For a repeated request, nobody can tell, so the caller gets an error.
-      if (!is_repeated) return { unavailable: 'it has too many callers' }
+      if (!is_repeated) return { served: { unavailable: 'it has too many callers' } }
       const message = `${this.name} has had too many callers to tell whether it has taken the request. A key avoids that`
-      return refusal({ code: 'TIMEOUT', message })
+      return { served: refusal({ code: 'TIMEOUT', message }) }
     }
-    if (!receipts.hasRoomFor(attempt)) return { unavailable: 'too many answers are under way' }
-    const result = keyed ? repeat(attempt, keyed) : this.#execute(attempt, change)
-    const { answer, hasEffect } = result
-    if (answer === 'deferred') return answer
-    // The message needs newer code. A receipt would make a newer node repeat this refusal.
-    if ('isTooNew' in result) return answer!
+    if (!receipts.hasRoomFor(attempt))
+      return { served: { unavailable: 'too many answers are under way' } }
+    const execution = keyed ? repeat(attempt, keyed) : this.#execute(attempt, change)
+    const { answer, hasEffect, isTooNew, turn } = execution
+    if (answer === 'deferred') return { served: answer, turn }
+    // A receipt would make a node with newer code repeat this refusal.
+    if (isTooNew) return { served: answer! }
     // A first attempt without an effect needs no receipt, so a plain question writes nothing. A
     // repeated request always gets a receipt, because an earlier attempt may still be under way.
     // Example: attempt 2 is refused. The delayed attempt 1 must not take effect after that answer.
@@ -185,14 +196,11 @@ export class Instance {
       receipts.add(attempt, answer)
       change.isWrite = true
     }
-    return answer ?? 'held'
+    return { served: answer ?? 'held', turn }
   }
 
-  /**
-   * Runs the turn for a new request. The answer is null if the request is held. An error of the
-   * entity's code becomes a refusal, and has no effect.
-   */
-  #execute(attempt: Attempt, change: Change) {
+  /** Runs the turn for a new request. An error of the entity's code becomes a refusal. */
+  #execute(attempt: Attempt, change: Change): Execution {
     const { caller, number, key, message: type, version, version_min } = attempt
     const stamp = defined({ version, version_min })
     const request: HeldRequest = {
@@ -221,13 +229,13 @@ export class Instance {
       }
       const cause: Cause = { kind: 'request', event: type, key, body: attempt.body }
       const hasEffect = this.#finish(turn, change, cause) || turn.answer === null
-      if (admission === 'deferred') return { answer: 'deferred', hasEffect } as const
+      if (admission === 'deferred') return { answer: 'deferred', hasEffect, turn }
       const answer = turn.answer as Uint8Array | null
       // A refusal without an effect does not use up its key, so the user may try the key again.
       const isKept = key !== undefined && (hasEffect || (decodeData(answer!) as { ok: boolean }).ok)
       if (isKept)
         this.receipts.addKey({ key, checksum: checksumOf(attempt), answer }, turn.nowMs, change)
-      return { answer, hasEffect: hasEffect || isKept }
+      return { answer, hasEffect: hasEffect || isKept, turn }
     } catch (error) {
       const refused = this.#failureOf(error, type, true)
       // A misfit is a message that this code does not know, or whose body it does not accept. If
@@ -277,20 +285,20 @@ export class Instance {
     return new Turn(this.address, this.record, this.env)
   }
 
-  /** Runs a turn that has no caller, as for a timer. Returns the error if the turn has failed. */
-  attempt(cause: Cause, change: Change, run: (turn: Turn) => void): AskError | undefined {
+  /** Runs a turn that has no caller, as for a timer. */
+  attempt(cause: Cause, change: Change, run: (turn: Turn) => void): FallibleResult {
     try {
       const turn = this.begin()
       run(turn)
       this.#finish(turn, change, cause)
-      return undefined
+      return { turn }
     } catch (error) {
-      return this.#failureOf(error, cause.event)
+      return { failure: this.#failureOf(error, cause.event) }
     }
   }
 
   /** Fires a timer that the entity's machine has set, such as one for `after`. */
-  fire(timer: Timer, change: Change): AskError | undefined {
+  fire(timer: Timer, change: Change): FallibleResult {
     const cause: Cause = { kind: 'timer', event: timer.id }
     return this.attempt(cause, change, (turn) => this.#machine.fire(turn, timer))
   }
@@ -300,12 +308,14 @@ export class Instance {
    * nobody would send the event again. So the invocation fails, and starts again after a pause. A job
    * then runs again only if it has failed itself. Otherwise the same result gets another turn.
    */
-  hear(heard: InvocationEvent, change: Change, invocations: Invocations): void {
+  hear(heard: InvocationEvent, change: Change, invocations: Invocations): TurnResult {
     const { record } = this
     const { run, job } = heard
     // The machine may have left the invoking state while the event was waiting.
-    if (!record.running.includes(run) || (job && job.key !== jobOf(record, run)?.key))
-      return void invocations.noteDropped(heard)
+    if (!record.running.includes(run) || (job && job.key !== jobOf(record, run)?.key)) {
+      invocations.noteDropped(heard)
+      return {}
+    }
     const { type: event, error } = heard.event as { type: string; error?: unknown }
     const isFailure = heard.isResult === true && 'error' in heard.event
     const cause: Cause = {
@@ -320,6 +330,7 @@ export class Instance {
       if (isFailure) verdict = invocations.judge(run, error)
       this.#machine.hear(turn, heard, verdict === 'retry')
       this.#finish(turn, change, cause)
+      return { turn }
     } catch (thrown) {
       // The machine has not taken the failure. Anything else that is thrown is a fault of the turn.
       const isUntaken = verdict !== undefined && thrown === error
@@ -349,6 +360,7 @@ export class Instance {
         recordFailure(this, cause, { ...failed, work, isGivenUp: failed.is_given_up }, change)
       change.allow(EXCESS.background)
       change.isWrite = true
+      return {}
     }
   }
 
@@ -373,8 +385,8 @@ export class Instance {
   }
 
   /**
-   * What watchers, which are callers that wait for changes, see of a committed record. Undefined
-   * only if the entity does not exist, so a view of undefined becomes null.
+   * What watchers see of a committed record. Undefined only if the entity does not exist, so a
+   * view of undefined becomes null.
    */
   view(record: EntityRecord): unknown {
     return record.snapshot && (this.type.logic.view(this.#reading(record)) ?? null)
@@ -388,9 +400,9 @@ export class Instance {
   }
 
   /** Removes an entity that has been in a final state for the `keepFinishedMs` of its type. */
-  expire(change: Change): void {
+  expire(change: Change): TurnResult {
     const cause: Cause = { kind: 'timer', event: 'its removal' }
-    this.attempt(cause, change, (turn) => operate(turn, REMOVE, null))
+    return this.attempt(cause, change, (turn) => operate(turn, REMOVE, null))
   }
 
   /**
@@ -505,7 +517,6 @@ export class Instance {
     change.isWrite ||= isWrite || this.problem !== undefined
     this.mayUndefer ||= isChanged || turn.request?.message === DISCARD
     this.problem = undefined
-    this.#taken(turn, change)
     return hasEffect
   }
 
@@ -552,7 +563,7 @@ export class Instance {
  * else is a mistake of the user: if the key `pay-1` has paid 10, a request to pay 20 with that key
  * gets `CONFLICT`, and not the answer for 10.
  */
-function repeat(attempt: Attempt, { key, checksum, answer }: Key) {
+function repeat(attempt: Attempt, { key, checksum, answer }: Key): Execution {
   if (checksum === checksumOf(attempt)) return { answer, hasEffect: false }
   const message = `the key ${key} was used for another message or body`
   return { answer: refusal({ code: 'CONFLICT', message }), hasEffect: false }

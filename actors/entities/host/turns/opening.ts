@@ -8,8 +8,7 @@
  */
 import type { EntityAddress } from '../../../../protocol/entities/index.ts'
 import { failure } from '../../../../protocol/errors.ts'
-import { bytesOf, STATE_BYTES_MAX, type Turn, type TurnEnvironment } from '../../define/turn.ts'
-import type { Change } from '../../store/change.ts'
+import { bytesOf, STATE_BYTES_MAX, type TurnEnvironment } from '../../define/turn.ts'
 import { decodeData, encodeData } from '../../store/data.ts'
 import { nameOf, plannedOf } from '../../store/record.ts'
 import type { Loaded } from '../../store/storage.ts'
@@ -38,16 +37,14 @@ export interface Opener extends TurnEnvironment {
  * An entity is *set aside* if its code has hung or ended a node. Its migration is not run, since
  * the migration may be that code. `crashes.during` notes which entity is running, so that a
  * migration that hangs is blamed on the right entity.
- * @param taken is called for each turn whose result the instance accepts
  */
 export function openEntity(
   address: EntityAddress,
   loaded: Loaded,
   host: Opener,
-  taken: (turn: Turn, change: Change) => void,
 ): { readonly instance: Instance; readonly deliveries: Deliveries } {
   const entity = nameOf(address)
-  const instance = new Instance(address, loaded, host, taken)
+  const instance = new Instance(address, loaded, host)
   const crash = host.crashes.setAside.get(entity)
   return host.crashes.during(entity, loaded.version, 'its migration', () => {
     if (crash !== undefined)

@@ -29,6 +29,7 @@ import { type AnswerBudget, turnedAway } from './back-pressure.ts'
 import type { Served } from './instance.ts'
 
 export interface Request {
+  readonly kind: 'request'
   attempt: Attempt
   /** The runtime's handle for the reply. Every request has this field, whether "held" or not. */
   held: ReplyTo | undefined
@@ -43,6 +44,14 @@ export interface Request {
   isDeferred?: boolean
   /** The turn that has held the request is stored, so the request has taken effect. */
   wasHeld?: boolean
+}
+
+/** What `admit` has found before a request's turn. The turn may answer parked requests. */
+export interface Admission {
+  /** An earlier attempt of the request that is parked, or this very attempt if it was deferred. */
+  readonly former: Request | undefined
+  /** Whether the request may be parked. */
+  readonly hasRoom: boolean
 }
 
 interface RequestsHost {
@@ -80,21 +89,23 @@ export class Requests {
   }
 
   /**
-   * Gives a request its turn by calling `execute`. The request is then answered after the commit,
-   * parked, or refused.
+   * Admits a request to its turn, after which `conclude` must follow. A new request whose caller has
+   * too many answers under way is turned away instead, and the result is undefined.
    *
-   * A new request gets no turn while its caller has too many answers under way. At most 1,000
-   * requests (`ITEMS_MAX`) are parked. Request 1,001 still gets its turn, since it may be the one
-   * that ends the others' wait, and is refused only if it would have to be parked too.
+   * At most 1,000 requests (`ITEMS_MAX`) are parked. Request 1,001 still gets its turn, since it may
+   * end the others' wait. It is refused only if it would have to be parked too.
    */
-  serve(request: Request, change: Change, execute: () => Served): void {
-    // An earlier attempt of this request that is parked, or this very attempt if it was deferred.
-    const { attempt } = request
-    const former = this.#parked.find((each) => isSameRequest(each.attempt, attempt))
-    const hasRoom = former !== undefined || this.#parked.length < ITEMS_MAX
-    if (former === undefined && !this.#host.answers.hasRoomFor(request.from))
-      return void this.refuse(request, turnedAway(this.#name, 'too many answers are under way'))
-    const served = execute()
+  admit(request: Request): Admission | undefined {
+    const former = this.#parked.find((each) => isSameRequest(each.attempt, request.attempt))
+    if (former !== undefined) return { former, hasRoom: true }
+    if (this.#host.answers.hasRoomFor(request.from))
+      return { former, hasRoom: this.#parked.length < ITEMS_MAX }
+    this.refuse(request, turnedAway(this.#name, 'too many answers are under way'))
+    return undefined
+  }
+
+  /** After a request's turn: answers the request once `change` is committed, parks it, or refuses it. */
+  conclude(request: Request, { former, hasRoom }: Admission, served: Served, change: Change): void {
     request.isDeferred = served === 'deferred'
     const waits = request.isDeferred || served === 'held'
     if (former !== undefined) {
@@ -114,7 +125,7 @@ export class Requests {
       const error = failure('ENTITY_LIMIT', { entity: this.#name, reason })
       // A held request has taken effect, and an earlier attempt of a repeated request may have, so
       // their callers must ask again. Only a deferred first attempt is refused for good.
-      const isFinal = request.isDeferred && !attempt.is_repeated
+      const isFinal = request.isDeferred && !request.attempt.is_repeated
       change.effects.push(() => this.refuse(request, isFinal ? error : this.#unavailable(reason)))
     } else if (former === undefined) this.#park(request)
   }
