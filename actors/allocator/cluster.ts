@@ -7,20 +7,6 @@
  * `agent.passedBy`. Each event that may let a client take more raises the counter, and writes it
  * into `client.opened`. If an agent was passed by at 17, and one client revives at 18, the next run
  * asks only that client about the agent.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - to open a client: to note that it may now take resources that earlier runs did not offer it,
- *   for example after REVIVE.
- * - passed by: a run found no client for an agent's free resources, so later runs may skip the
- *   agent until something changes.
  */
 
 import type { Resource } from '../../protocol/v1/resources.ts'

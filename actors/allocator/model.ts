@@ -3,41 +3,6 @@
  * that use a field are in the file that its comment names. Times are monotonic, so that setting the
  * wall clock does not move a deadline. Amounts are whole thousandths, so that sums are exact: in
  * floating point, 0.1 + 0.2 is not 0.3.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - kept room: free resources that are held for a waiting task until all that it needs is free.
- * - run: one pass of the allocator over agents, which makes offers.
- * - slow client: a client that has left an offer unanswered for longer than the offer was exclusive
- *   (at least 500 ms), or has an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too. Lending keeps a slow client from blocking the cluster.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- *   With only lent offers, the client would always lose the resources to quicker frameworks.
- * - debt: the time for which a client has left protected offers unused. A frozen client looks like
- *   one that gathers offers for a gang, so both are protected, and the debt bounds the waste.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - to open a client: to note that it may now take resources that earlier runs did not offer it,
- *   for example after REVIVE.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
- * - gang: tasks that are of use only if they all start together.
- * - recall: protected offers are lent before their time is up, because another client needs the
- *   resources.
- * - fair share: the part of the cluster that the weights give a role or client.
- * - round: a series of runs in which each idle client gets a turn.
- * - filter: a note that a client has declined resources, and does not want them again for a while.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role.
- * - revocable resources: resources that are allocated but unused, and are offered a second time. A
- *   task on them may be killed when they are needed again.
- * - RESCIND: the event by which the master withdraws an offer.
- * - inverse offer: a request to a framework to leave an agent before maintenance.
  */
 
 import type { AgentCapabilityType, DomainInfo } from '../../protocol/v1/agent.ts'
@@ -327,6 +292,7 @@ interface Maintenance {
   readonly refused: Map<Framework, number>
 }
 
+/** A framework's wish not to be offered declined resources again for some seconds. */
 export interface Filter {
   readonly refused: Bundle
   /** The filter does not affect runs that were queued after this time. */

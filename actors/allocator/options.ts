@@ -1,13 +1,6 @@
 /**
  * The operator's options for allocation, with their checks and defaults. An option that Mesos has
  * too has Mesos' default. settings.ts has the checked form.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - fair share: the part of the cluster that the weights give a role or client.
  */
 
 import { MesetaError } from '../../protocol/errors.ts'

@@ -11,11 +11,6 @@
  *
  * Steps 1 and 3 are generators that run in slices. Other messages are handled between two slices,
  * so agents and clients may change while a review is in progress.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
  */
 import {
   type GangMember,

@@ -1,16 +1,6 @@
 /**
  * The operator's settings for allocation, after options.ts has checked them and filled in the
  * defaults.
- *
- * Terms:
- * - run: one pass of the allocator over agents, which makes offers.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - client: a framework in one of its roles.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - fair share: the part of the cluster that the weights give a role or client.
  */
 import type { Minimum } from './bundles/bundle.ts'
 import type { Policy, PreemptionCost } from './shares/policies.ts'

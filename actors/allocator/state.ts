@@ -1,16 +1,6 @@
 /**
  * The state of the allocator's actor: its model of the cluster, the next run, and the run in
  * progress. Times are monotonic.
- *
- * Terms:
- * - run: one pass of the allocator over agents, which makes offers.
- * - general run: a run that serves all clients, such as the periodic one. Other runs serve mainly
- *   the clients that wait.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - stage: one pass of a run over its agents, for example the one for unmet guarantees.
- * - portion: the number of offers after which a stage for a client that has revived stops.
- * - client: a framework in one of its roles.
  */
 import { Durations } from '../../src/base/metrics/percentiles.ts'
 import { type Context, type Pid, pid } from '../../src/runtime/index.ts'

@@ -1,27 +1,6 @@
 /**
  * The constants that decide who is offered what, and when. docs/reference/allocation.md states the
  * first two groups to the authors of frameworks, so a change there is a change of the product.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - term: the time for which a protected offer stays exclusive, from 12 s to 192 s.
- * - recall: protected offers are lent before their time is up, because another client needs the
- *   resources.
- * - fair share: the part of the cluster that the weights give a role or client.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - gang: tasks that are of use only if they all start together.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
  */
 import { invariant } from '../../src/base/invariant.ts'
 

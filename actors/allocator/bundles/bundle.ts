@@ -29,6 +29,10 @@ export const Trait = {
   UNCOUNTED: 128,
 } as const
 
+/**
+ * An immutable set of resources, with the amount of each scalar in millis: 1.5 CPUs are 1500. A
+ * vector of millis has one entry for each resource name, at the number of that name.
+ */
 export interface Bundle {
   readonly resources: Resources
   /** Thousandths of each scalar, indexed by the number of its name. Missing entries are 0. */

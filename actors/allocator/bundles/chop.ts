@@ -1,13 +1,4 @@
-/**
- * Cuts a bundle down to what a client may have, for example within the limit of its quota.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - plain resources: scalars that are neither reserved nor revocable. Quotas limit only these.
- */
+/** Cuts a bundle down to what a client may have, for example within the limit of its quota. */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import {
   fromMillis,

@@ -4,13 +4,6 @@
  *   shared volumes and refined reservations,
  * - reservations, which are only for their role and its subroles,
  * - the minimum size of an offer.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - minimum: the least that an offer must contain, by default 0.01 CPUs or 32 MB of memory.
  */
 
 import type { AgentCapabilityType } from '../../../protocol/v1/agent.ts'

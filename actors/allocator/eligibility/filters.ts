@@ -2,11 +2,6 @@
  * A filter keeps resources that a framework has declined from being offered to it again for a
  * while. The filter blocks only offers that have nothing new. After a decline of 2 CPUs for 5 s,
  * the framework is not offered 1 or 2 CPUs of that agent, but it is offered 3 CPUs at once.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - run: one pass of the allocator over agents, which makes offers.
  */
 
 import { contains } from '../../../src/resources/index.ts'

@@ -1,15 +1,6 @@
 /**
  * Adds, changes and removes the agents of the allocator's model. An agent is offered only while it
  * is active and its host is on the whitelist.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
  */
 import type { AddAgents, UpdateAgent } from '../../../protocol/allocator/index.ts'
 import type { Payload } from '../../../protocol/schemas/message.ts'

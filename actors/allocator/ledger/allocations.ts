@@ -7,22 +7,6 @@
  *
  * Requests, precedence, lending, nominations and preemption each keep notes about offers. The
  * functions here tell all of them.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
  */
 
 import {

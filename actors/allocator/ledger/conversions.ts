@@ -2,11 +2,6 @@
  * Applies operations such as RESERVE and CREATE to the allocator's model. A conversion replaces
  * resources by others of the same quantity: 2 unreserved CPUs by 2 CPUs that are reserved for `db`.
  * It changes the agent's total, and with the total either a client's holding or the free resources.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
  */
 import type { Conversion, UpdateAllocation } from '../../../protocol/allocator/index.ts'
 import { type Failure, fail } from '../../../protocol/errors.ts'

@@ -2,17 +2,6 @@
  * Adds, changes and removes the frameworks of the allocator's model. A framework with the roles
  * `dev` and `ops` has two clients. A client gets offers while its framework is active (connected)
  * and subscribed to the role, and has not suppressed offers for the role.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
- * - to open a client: to note that it may now take resources that earlier runs did not offer it,
- *   for example after REVIVE.
- * - gang: tasks that are of use only if they all start together.
  */
 
 import type { FrameworkOptions, Share } from '../../../protocol/allocator/index.ts'

@@ -6,14 +6,6 @@
  *
  * Every change also updates the quotas and the share tree. A client whose framework only agents
  * have reported has no leaf in the tree yet (`NOWHERE`).
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
- * - run: one pass of the allocator over agents, which makes offers.
- * - holding: all that one client has of one agent.
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import {

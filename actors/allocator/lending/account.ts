@@ -11,21 +11,6 @@
  * at most T/5 plus one term.
  *
  * Amounts are thousandths. Times are monotonic.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - term: the time for which a protected offer stays exclusive, from 12 s to 192 s.
- * - fair share: the part of the cluster that the weights give a role or client.
- * - recall: protected offers are lent before their time is up, because another client needs the
- *   resources.
- * - gang: tasks that are of use only if they all start together.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
  */
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Cluster } from '../cluster.ts'

@@ -6,19 +6,6 @@
  * An acquisition never takes from a prompt client's offer, but waits for its answer. For example,
  * slow A accepts 4 CPUs that prompt B has on offer. If B declines within the wait of 1 s, A
  * launches. If B launches on them, A's launch fails when the wait ends.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - recall: protected offers are lent before their time is up, because another client needs the
- *   resources.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
  */
 import type { AcquireResources } from '../../../protocol/allocator/index.ts'
 import type { Payload } from '../../../protocol/schemas/message.ts'

@@ -2,22 +2,6 @@
  * Computes the allowance of a slow client: how many CPUs it may have in protected offers. Protected
  * offers keep resources idle, so a client gets them only while other frameworks would take its lent
  * offers, and normally only up to its fair share. Amounts are thousandths.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - term: the time for which a protected offer stays exclusive, from 12 s to 192 s.
- * - standing: the state of a client that says which of its offers are exclusive (standing.ts).
- * - gang: tasks that are of use only if they all start together.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - fair share: the CPUs that the weights and its quota give a client.
- * - debt: the time for which a client has left its fair share unused in protected offers.
- * - ledger: the record of which client has which resources of which agent.
  */
 import type { Cluster } from '../cluster.ts'
 import { availableOf } from '../ledger/ledger.ts'

@@ -6,17 +6,7 @@
  * one task, and the limit allows no further offer. So while the client launches nothing, it must
  * give up its smallest fragment, and gets CPUs of other agents instead.
  *
- * Terms:
- * - client: a framework in one of its roles.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - term: the time for which a protected offer stays exclusive, from 12 s to 192 s.
- * - gang: tasks that are of use only if they all start together.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
- * - fragment: all offers that the client has of one agent.
+ * A fragment is all offers that the client has of one agent.
  */
 import type { Cluster } from '../cluster.ts'
 import { refuse } from '../eligibility/filters.ts'

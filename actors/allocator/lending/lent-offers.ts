@@ -2,18 +2,6 @@
  * Makes offers to slow clients that are lent from the start. Such an offer takes nothing from other
  * frameworks, so nobody waits for its answer. If an agent has 8 CPUs free, three slow clients can
  * each have a lent offer of all 8. The first client that launches gets them (acquisitions.ts).
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - allowance: the CPUs that a slow client may have in protected offers.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - minimum: the least that an offer must contain, by default 0.01 CPUs or 32 MB of memory.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
  */
 import { LENT_OFFERS_MAX } from '../../../protocol/allocator/index.ts'
 import { type Bundle, EMPTY, Trait } from '../bundles/bundle.ts'

@@ -2,20 +2,6 @@
  * Records the lent offers of each client. Their resources are free in the ledger, so other
  * frameworks can be offered them. A lent offer restricts only further offers to its own framework:
  * if A has a lent offer of 6 of an agent's 8 free CPUs, then B can be offered 8, and A only 2.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - to open a client: to note that it may now take resources that earlier runs did not offer it,
- *   for example after REVIVE.
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import { add, merge, subtract } from '../../../src/resources/index.ts'

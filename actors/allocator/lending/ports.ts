@@ -6,13 +6,6 @@
  * the agent's lowest ports, up to half. Of 31000-31999, a quarter leaves 31250-31999. A client that
  * needs port 31000 is offered it again 24 s after its last launch. If it keeps launching, one
  * launch in 16 leaves out nothing.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import {

@@ -7,19 +7,6 @@
  * A client gets all free memory and ports instead (`needsWholeOffers`) if its last launch needed
  * more than that proportion, or if it declines a protected offer and launches nothing. The offers
  * of a client with requests are cut to its requests later. Amounts are thousandths.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - allowance: the CPUs that a slow client may have in protected offers.
- * - recall: protected offers are lent before their time is up, because another client needs the
- *   resources.
- * - plain resources: scalars that are neither reserved nor revocable. Quotas limit only these.
- * - term: the time for which a protected offer stays exclusive, from 12 s to 192 s.
  */
 import { type Bundle, EMPTY } from '../bundles/bundle.ts'
 import { chop } from '../bundles/chop.ts'

@@ -10,22 +10,8 @@
  * client holds nothing, has a fair share of 16 CPUs, and has requested 6. After 1 s, it recalls the
  * offers of two agents. Amounts are thousandths.
  *
- * Terms:
- * - client: a framework in one of its roles.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - fair share: the part of the cluster that the weights give a role or client.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - headroom: the free resources that are held back for unmet guarantees.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - stale: the holder has had the offers for 1 s plus twice as long as its last answer took, or for
- *   24 s.
- * - gang: tasks that are of use only if they all start together.
+ * An offer is stale once its holder has had it for 1 s plus twice as long as the holder's last
+ * answer took, or for 24 s.
  */
 import { EndProtection } from '../../../protocol/allocator/index.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'

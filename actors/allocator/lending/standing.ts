@@ -12,16 +12,6 @@
  *     any slow standing -> prompt        it answers within 500 ms, and keeps no offer
  *
  * Only the operator begins and ends `granted`.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - term: the time for which a protected offer stays exclusive, from 12 s to 192 s.
- * - gang: tasks that are of use only if they all start together.
- * - debt: the time for which a client has left its fair share unused in protected offers. Launches
- *   and time repay it (account.ts).
  */
 import type { Request } from '../../../protocol/v1/framework.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'

@@ -1,17 +1,6 @@
 /**
  * The allocator's state for lending. Lending keeps a framework that is slow to answer from holding
  * up the others. docs/internals/lending.md explains the design.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - recall: protected offers are lent before their time is up, because another client needs the
- *   resources.
- * - acquisition: an ACCEPT of a lent offer, which must get its resources back before it can launch.
  */
 import type { Bundle } from '../bundles/bundle.ts'
 import type { Agent, Client } from '../model.ts'

@@ -1,24 +1,6 @@
 /**
  * Updates the slow clients before a run, and tells the master which of their offers to lend or to
  * rescind. The other files of this folder have the rules, and this file applies them in order.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - standing: the state of a client that says which of its offers are exclusive (standing.ts).
- * - allowance: the CPUs that a slow client may have in protected offers.
- * - recall: protected offers are lent before their time is up, because another client needs the
- *   resources.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - fragment: offers of one agent that are too small for the client's tasks (fragments.ts).
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
  */
 import { EndProtection, RescindLent } from '../../../protocol/allocator/index.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'

@@ -3,16 +3,6 @@
  * agent, with an estimate of when each will end. The master does not know how long a task runs, so
  * the estimate comes from the ages of the listed tasks of the same service or job. A wrong estimate
  * only makes a review choose an agent that takes longer to clear.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - occupant: a task, an executor or an offer that holds resources of an agent.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
- * - workload: a service or a job. The tasks of a framework that names none count as one workload.
  */
 import type { ListedOccupant } from '../../../protocol/allocator/listing.ts'
 import { expectedRemaining } from '../../../src/base/remaining.ts'
@@ -35,6 +25,7 @@ export interface Occupant {
   readonly remainingMs: number
 }
 
+/** The occupants of the agents that a review looks at. */
 export type Census = ReadonlyMap<Agent, readonly Occupant[]>
 
 /** Builds the census. Yields once for each agent, so that the caller can work in slices. */

@@ -3,20 +3,6 @@
  * bound: each top-level role may have one nomination, and gets more only while all nominations
  * together want at most a tenth of the cluster. In a cluster of 100 CPUs, a role gets one
  * nomination for a task of 16 CPUs, or two for tasks of 4 CPUs.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - overtaker: a smaller task that has started after a request, and so has taken resources that the
- *   request waits for.
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
- * - census: the tasks and offers on the agents that a review looks at.
- * - takeover: a demand takes the room that another demand's nomination keeps (takeover.ts).
  */
 import type { Cluster } from '../cluster.ts'
 import type { Agent } from '../model.ts'

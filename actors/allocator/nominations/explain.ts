@@ -1,16 +1,6 @@
 /**
  * What nominations add to the answers of `meseta framework why`: for which tasks room is kept, what
  * that room still lacks, and why a waiting task gets no room. Kept room has the reason `CLAIMED`.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
  */
 import type { Explanation } from '../../../protocol/allocator/offer-reasons.ts'
 import { formatScalar, fromMillis } from '../../../src/resources/index.ts'

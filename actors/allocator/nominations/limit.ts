@@ -6,13 +6,6 @@
  * CPUs. The two never happen at the same moment, and new small tasks of the role would take the
  * quota in between. So the room keeps freed quota too, in `Quota.nominated`. Amounts are
  * thousandths.
- *
- * Terms:
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
  */
 import type { Bundle } from '../bundles/bundle.ts'
 import { withinLimit } from '../quotas/quota.ts'

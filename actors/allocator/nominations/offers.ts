@@ -3,21 +3,6 @@
  * them. A launch ends the nomination. A declined room is kept again and offered again, for 3 s or
  * 12 s from the first offer. If the room stays unused, the nomination ends, and its demand gets no
  * room for a minute or more.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - need: one parsed request of a framework: the size of a task, and the agents that suit it.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - overtaker: a smaller task that has started after a request, and so has taken resources that the
- *   request waits for.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import {

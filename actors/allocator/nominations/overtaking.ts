@@ -11,24 +11,6 @@
  * For example, a task of 4 CPUs has waited for 10 s. An agent of 8 CPUs runs an old task of 4 CPUs,
  * and four tasks of 1 CPU that are 5 s old. The agent has one place, at `When.OVERTAKERS`. If one
  * of the small tasks were 20 s old, the agent would have no place.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - slow client: a client that has let an offer go unanswered for too long. Others are prompt.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - occupant: a task, an executor or an offer that holds resources of an agent.
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - census: the occupants of the agents that a review looks at.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
  */
 import { add, sum } from '../../../src/resources/index.ts'
 import { type Bundle, bundleOf, EMPTY } from '../bundles/bundle.ts'

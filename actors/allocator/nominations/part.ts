@@ -1,15 +1,6 @@
 /**
  * The arithmetic of a nominated room: which of an agent's resources waiting tasks can use, how many
  * tasks fit, which part the room keeps for them, and what is still missing. All functions are pure.
- *
- * Terms:
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - need: one parsed request of a framework: the size of a task, and the agents that suit it.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - unique resource: a volume, a whole disk, or particular ports that a task requests.
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import {

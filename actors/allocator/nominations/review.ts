@@ -3,22 +3,9 @@
  * agents that suit them, asks the master what runs there, and makes nominations. ../review.ts runs
  * these steps. The review also ends the nominations that have lapsed, and looks for better agents.
  *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - overtaker: a smaller task that has started after a request, and so has taken resources that the
- *   request waits for.
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lapse: a nomination has gained nothing for its patience (at least 30 s), or has reached its
- *   time-out.
- * - displaced: another nomination has taken over a room, and its task has started there.
+ * A nomination lapses if it has gained nothing for its patience (at least 30 s), or has reached its
+ * time-out. It is displaced if another nomination has taken over one of its rooms, and has started
+ * a task there.
  */
 import { RescindEarlier } from '../../../protocol/allocator/nominations.ts'
 import type { Context, Pid } from '../../../src/runtime/index.ts'

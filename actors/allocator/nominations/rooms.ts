@@ -3,26 +3,6 @@
  * 4 CPUs keeps each CPU that tasks free on its agent, until it has 4 and is full. The kept
  * resources are a holding of the waiting client, so no run offers them. If a whole place comes free
  * on another agent first, the room moves there.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
- * - progress: a nomination has gained resources or quota. Without progress, it lapses after 30 s or
- *   more.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - passed by: a run found no client for an agent's free resources, so later runs may skip the
- *   agent until something changes.
  */
 import { invariant } from '../../../src/base/invariant.ts'
 import { add, equals, isShared, merge } from '../../../src/resources/index.ts'

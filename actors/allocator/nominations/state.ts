@@ -7,16 +7,6 @@
  * The ledger records kept resources like an offer that has not been sent, so shares, quotas and
  * lending need no rule for them. docs/internals/nominations.md explains the design. Times are
  * monotonic.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
  */
 import type { Bundle } from '../bundles/bundle.ts'
 import type { Agent } from '../model.ts'

@@ -7,15 +7,6 @@
  * them. A service that needs 4 does not, unless it has a higher priority in the same framework.
  *
  * docs/reference/allocation.md prints the table below, and a test compares the two.
- *
- * Terms:
- * - demand: the waiting tasks of one kind that one client has requested.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - gang: tasks that are of use only if they all start together.
  */
 import type { Demand } from '../requests/demand.ts'
 import { isWithinGuarantee } from './overtaking.ts'

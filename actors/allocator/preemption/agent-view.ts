@@ -6,21 +6,6 @@
  * For example, an agent has 16 CPUs. Running tasks use 12, a task that is being killed uses 2, and
  * 2 are on offer. An earlier room needs 3 CPUs and has a victim of 1. A further room could have 16
  * - 12 + 1 - 3 = 2 CPUs without further victims, if the offer were rescinded.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
- * - projection: what each role will use once the planned preemptions have happened (projection.ts).
- * - stock: a count of the resources that tasks can use, from which the number of tasks that fit is
- *   computed.
- * - nomination: room that is kept for one waiting task or gang as it comes free.
- * - basis: what entitles waiting tasks to the resources of others: their role's guarantee, or its
- *   share.
- * - preemptible: a task, an executor with its tasks, or a gang that may be killed.
  */
 
 import type { ListedUnit } from '../../../protocol/allocator/listing.ts'

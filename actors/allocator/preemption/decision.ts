@@ -5,19 +5,6 @@
  * its plan ends, and the victims live. Then the decision makes plans for the tasks that still wait.
  *
  * `steps` decides in slices, and `conclude` then returns the orders for the master.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - projection: what each role will use once the planned preemptions have happened (projection.ts).
- * - basis: what entitles waiting tasks to the resources of others: their role's guarantee, or its
- *   share.
- * - view: one agent with its tasks, and the rooms that this review has accepted on it so far.
- * - owed: the tasks that fit into their role's guarantee or fair share.
  */
 
 import type { ListedUnit } from '../../../protocol/allocator/listing.ts'

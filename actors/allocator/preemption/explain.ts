@@ -1,15 +1,6 @@
 /**
  * What preemption adds to the answers of `meseta framework why`: which of a framework's tasks will
  * be killed, which room is being made for the framework, or why nothing is preempted for it.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
  */
 
 import type { Explanation } from '../../../protocol/allocator/offer-reasons.ts'

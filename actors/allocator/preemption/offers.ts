@@ -3,18 +3,6 @@
  * must: nothing is killed for tasks that already fit into their client's offers, and resources on
  * offer do not count as used by a role. This file also follows the offers of finished rooms
  * (`RoomOffer`) until they are used or come back.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - plain resources: scalars that are neither reserved nor revocable. Quotas limit only these.
- * - ledger: the record of which client has which resources of which agent.
  */
 
 import type { Resource } from '../../../protocol/v1/resources.ts'

@@ -2,19 +2,6 @@
  * Makes new plans for one demand, room by room, always on the agent where a waiting task costs the
  * least. Killing 2 tasks for 4 waiting tasks costs 0.5 for each, and is better than killing 1 for
  * 1. Single tasks get one plan for each room. A gang gets one plan with all its rooms, or nothing.
- *
- * Terms:
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - projection: what each role will use once the planned preemptions have happened (projection.ts).
- * - basis: what entitles waiting tasks to the resources of others: their role's guarantee, or its
- *   share.
- * - fair share: the part of the cluster that the weights give a role or client.
- * - view: one agent with its tasks, and the rooms that this review has accepted on it so far.
- * - to promise: to count waiting tasks towards their role's share and quota in the projection.
  */
 import type { Demand } from '../requests/demand.ts'
 import type { AgentView } from './agent-view.ts'

@@ -6,11 +6,6 @@
  *
  * For a gang with one task of 2 CPUs on each of four agents, each agent has a preemptible that
  * frees 2 CPUs there, loses its role 8 CPUs, and by default costs 4.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - gang: tasks that are of use only if they all start together.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
  */
 
 import type { GangMember, ListedUnit } from '../../../protocol/allocator/listing.ts'

@@ -10,23 +10,6 @@
  * For example, two roles of equal weight share 10 CPUs. `a` uses all of them, and `b` waits with
  * tasks of 1 CPU. `b` may preempt 5 tasks. A sixth would put `a` below its fair share. Amounts are
  * millis.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
- * - fair share: the part of the cluster that the weights give a role or client.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - headroom: the free resources that are held back for unmet guarantees.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - ledger: the record of which client has which resources of which agent.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
  */
 
 import { EMPTY } from '../bundles/bundle.ts'
@@ -62,6 +45,7 @@ interface Branch {
 /** Shares are quotients, so equal ones may differ by a rounding error. */
 const TOLERANCE = 1e-9
 
+/** What each role will use once the planned preemptions have happened. */
 export class Projection {
   readonly #cluster: Cluster
   readonly #totals: Float64Array

@@ -5,16 +5,6 @@
  *
  * Each message to the master names all present victims. The master withdraws the warning of a
  * victim that is no longer named.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - projection: what each role will use once the planned preemptions have happened (projection.ts).
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
- * - donor: a client whose role may have resources to spare for the demand.
  */
 
 import { Preempt } from '../../../protocol/allocator/preemption.ts'

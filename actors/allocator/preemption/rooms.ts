@@ -5,21 +5,6 @@
  *
  * The resources stay free in the ledger meanwhile. The rooms of one agent form a queue, and the
  * oldest room gets free resources first.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - stock: a count of the resources that tasks can use, from which the number of tasks that fit is
- *   computed.
- * - run: one pass of the allocator over agents, which makes offers.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
- * - ledger: the record of which client has which resources of which agent.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
  */
 
 import { merge, subtract } from '../../../src/resources/index.ts'

@@ -2,23 +2,6 @@
  * The first part of a review of preemption, which needs only the allocator's own model: which
  * waiting tasks may take resources from others, and on which agents the master should list the
  * tasks.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
- * - projection: what each role will use once the planned preemptions have happened (projection.ts).
- * - basis: what entitles waiting tasks to the resources of others: their role's guarantee, or its
- *   share.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - headroom: the free resources that are held back for unmet guarantees.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
- * - donor: a client whose role may have resources to spare for the demand.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
  */
 
 import type { Cluster } from '../cluster.ts'

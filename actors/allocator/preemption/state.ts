@@ -7,21 +7,6 @@
  * - When the room is free, a run offers it to the waiting client. The plan becomes a `RoomOffer`.
  *
  * Times are monotonic.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - ledger: the record of which client has which resources of which agent.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - fair share: the part of the cluster that the weights give a role or client.
  */
 
 import type { Bundle } from '../bundles/bundle.ts'

@@ -6,19 +6,6 @@
  * For example, a task lacks 4 CPUs, and each victim costs 1. The agent runs four young tasks of
  * 1 CPU and an old task of 4 CPUs. Youngest first costs 4, and most gain first costs 1, so the old
  * task is chosen.
- *
- * Terms:
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - room: resources of one agent for a number of waiting tasks. A place is room for one task.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
- * - projection: what each role will use once the planned preemptions have happened (projection.ts).
- * - basis: what entitles waiting tasks to the resources of others: their role's guarantee, or its
- *   share.
- * - stock: a count of the resources that tasks can use, from which the number of tasks that fit is
- *   computed.
- * - headroom: the free resources that are held back for unmet guarantees.
- * - preemptible: a task, an executor with its tasks, or a gang that may be killed.
  */
 
 import { EMPTY } from '../bundles/bundle.ts'

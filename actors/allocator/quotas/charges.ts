@@ -6,15 +6,6 @@
  *
  * A change that may let some role have more calls `markAllEligible`, so that the next run looks
  * again at the agents for which earlier runs found no client.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - plain resources: scalars that are neither reserved nor revocable. Quotas limit only these.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - headroom: the free resources that are held back for unmet guarantees.
  */
 import type { QuotaConfig } from '../../../protocol/v1/quota.ts'
 import {

@@ -8,21 +8,12 @@
  * headroom is only a sum.
  *
  * All amounts are millis. The ledger updates them (charges.ts), but only while a quota exists.
- *
- * Terms:
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - plain resources: scalars that are neither reserved nor revocable. Quotas limit only these.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - minimum: the least that an offer must contain, by default 0.01 CPUs or 32 MB of memory.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
  */
 import type { QuotaConfig, ValueScalar } from '../../../protocol/v1/index.ts'
 import { toMillis } from '../../../src/resources/index.ts'
 import type { Minimum, ResourceNames } from '../bundles/bundle.ts'
 
+/** The guarantee (a minimum) and the limit (a maximum) of a top-level role, with its subroles. */
 export interface Quota {
   readonly role: string
   // All vectors have the same length. Names beyond that length are neither guaranteed nor limited.

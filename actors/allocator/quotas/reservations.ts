@@ -1,13 +1,6 @@
 /**
  * Checks a reservation that is made without an offer against the quotas. A reservation counts
  * towards its role's quota at once, so it must obey the same rules as an offer.
- *
- * Terms:
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - headroom: the free resources that are held back for unmet guarantees.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
  */
 import type { Conversion, QuotaShortage } from '../../../protocol/allocator/index.ts'
 import type { Resource } from '../../../protocol/v1/resources.ts'

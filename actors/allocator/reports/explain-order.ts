@@ -2,15 +2,6 @@
  * Explains why one client was served before another. The order is decided where their paths in the
  * share tree part: for clients of `eng/web` and `eng/db` between those two roles, and for clients
  * of `eng/web` and `ops` between `eng` and `ops`.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
  */
 import { formatScalar } from '../../../src/resources/index.ts'
 import type { Cluster } from '../cluster.ts'

@@ -3,25 +3,6 @@
  * checks look at the current state, in the same order as a run does, and the first obstacle is the
  * verdict. Functions named `with…` then add notes to its message. Runs record nothing for this,
  * except which client got which resources last (`Holding.latest` and `Holding.run`).
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - headroom: the free resources that are held back for unmet guarantees.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - verdict: a reason such as `QUOTA_LIMIT`, with a sentence for people.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
  */
 
 import type { Explain } from '../../../protocol/allocator/index.ts'

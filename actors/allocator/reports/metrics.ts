@@ -2,25 +2,6 @@
  * The metrics of allocation. They have Mesos' names, so that dashboards for Mesos can read them. A
  * run only counts itself and records its `Timings`. All other metrics are computed when somebody
  * asks. The model counts in thousandths, and the metrics in CPUs or megabytes: 1500 becomes 1.5.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - slice: a few milliseconds of a run. Between slices, the node does other work.
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
- * - weight: the operator's factor for a role. A role with the weight 2 is due twice the share.
- * - filter: a note that a client has declined resources, and does not want them again for a while.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - consumed: what counts against a quota. That is the role's reservations, used or not, and the
- *   unreserved, non-revocable resources in its tasks and offers.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - unsatisfiable: a demand that could not run even on an empty cluster.
- * - preemption: killing tasks to make room for a demand. A `Projection` computes what each role
- *   would use afterwards. Here it has no planned kills, and only tells what a role's limit still
- *   allows.
- * - gang: tasks that are of use only if they all start together.
  */
 
 import type { Metric } from '../../../protocol/v1/index.ts'

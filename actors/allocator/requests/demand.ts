@@ -1,21 +1,10 @@
 /**
- * A demand is the waiting tasks of one kind that one client has requested. Nominations and
- * preemption make room for demands, and keep their notes here. Times are monotonic.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - need: one parsed request of a framework: the size of a task, and the agents that suit it.
- * - gang: tasks that are of use only if they all start together.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - overtaker: a smaller task that has started after a request, and so has taken resources that the
- *   request waits for.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
- * - victim: a task, an executor with its tasks, or a gang that a preemption has chosen to kill.
+ * The notes that nominations and preemption keep about a demand, for which they make room. Times
+ * are monotonic.
  */
 import type { Client, Need } from '../model.ts'
 
+/** The waiting tasks of one kind that one client has requested. */
 export interface Demand {
   readonly client: Client
   readonly need: Need

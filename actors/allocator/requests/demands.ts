@@ -2,19 +2,6 @@
  * Keeps the demands up to date as frameworks send requests. Nominations and preemption make room
  * for demands. A demand outlives the request that created it: a framework repeats its requests
  * after each launch, and the demand remembers since when its tasks have waited.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - need: one parsed request of a framework: the size of a task, and the agents that suit it.
- * - demand: the waiting tasks of one kind that one client has requested.
- * - gang: tasks that are of use only if they all start together.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - overtaker: a smaller task that has started after a request, and so has taken resources that the
- *   request waits for.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - review: a pass after a periodic run that asks the master what runs on some agents, and decides
- *   how to make room.
  */
 import type { Request } from '../../../protocol/v1/framework.ts'
 import { backoff } from '../../../src/base/time.ts'

@@ -1,13 +1,6 @@
 /**
  * A need is one parsed request of a framework: the size of a task, and the agents that suit the
  * task. This file parses requests, and counts how many tasks of a need fit into a bundle.
- *
- * Terms:
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - gang: tasks that are of use only if they all start together.
- * - client: a framework in one of its roles.
  */
 
 import type { Request } from '../../../protocol/v1/framework.ts'

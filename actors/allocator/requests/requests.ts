@@ -6,17 +6,6 @@
  * Requests stay in effect until the next REQUEST or subscription. Pending offers count towards the
  * requests, so that framework gets no second offer meanwhile. Answered offers do not count: after a
  * launch of the 3 tasks, the framework is offered 6 CPUs again, unless it sends new requests.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - need: one parsed request of a framework: the size of a task, and the agents that suit it.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - plain resources: scalars that are neither reserved nor revocable. Quotas limit only these.
- * - filter: a framework's wish not to be offered declined resources again for some seconds.
- * - to open a client: to note that it may now take resources that earlier runs did not offer it,
- *   for example after REVIVE.
  */
 
 import type { Request } from '../../../protocol/v1/framework.ts'

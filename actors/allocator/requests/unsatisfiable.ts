@@ -2,11 +2,6 @@
  * Finds the requests that could not run even on an empty cluster, and gives a reason for people.
  * For example, a task of 64 CPUs is unsatisfiable if the largest agent has 32. So is a gang of 10
  * tasks if all agents together fit 8, or a task of 8 CPUs in a role with a limit of 4.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - need: one parsed request of a framework: the size of a task, and the agents that suit it.
- * - gang: tasks that are of use only if they all start together.
  */
 import type { Request, UnsatisfiableRequest } from '../../../protocol/v1/framework.ts'
 import { formatScalar } from '../../../src/resources/index.ts'

@@ -7,18 +7,8 @@
  * agent that is large enough. A change of an agent is only noted. The next run updates the index,
  * so the index stays the same during a run.
  *
- * Terms:
- * - run: one pass of the allocator over agents, which makes offers.
- * - bundle: an immutable set of resources, with the amount of each scalar in thousandths.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - slot: an agent's index in `agentsBySlot`.
- * - grade: an amount, rounded to a power of 2. A size is the three grades of an agent.
- * - client: a framework in one of its roles.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
+ * The index holds the size of each agent: three grades, which are its free amounts rounded to
+ * powers of 2.
  */
 import type { Random } from '../../../src/runtime/ports.ts'
 import { type Bundle, EMPTY, type ResourceNames } from '../bundles/bundle.ts'

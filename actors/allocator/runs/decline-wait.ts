@@ -5,9 +5,6 @@
  * everything, and an allocation interval of 10 ms, which is shorter than their answers take. Each
  * run would find only a few agents free and divide them among all frameworks, so most work would go
  * into tiny events. With the default interval of 1 s, the run never waits.
- *
- * Terms:
- * - run: one pass of the allocator over agents, which makes offers.
  */
 import type { Cluster } from '../cluster.ts'
 

@@ -11,24 +11,6 @@
  *
  * A run may cover only *named* agents, such as the agent on which a task has just ended. That is
  * much cheaper than a run over all agents.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - general run: a run that serves all clients, such as the periodic one. Other runs serve mainly
- *   the clients that wait.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - slow client: a client that has left an offer unanswered for longer than the offer was exclusive
- *   (at least 500 ms), or has an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - stage: one pass of a run over its agents.
- * - slot: an agent's index in `agentsBySlot`.
- * - candidates: the index of the agents that have free resources (candidates.ts).
  */
 
 import type { Cluster } from '../cluster.ts'

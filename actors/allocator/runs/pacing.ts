@@ -3,12 +3,6 @@
  * framework would start a run that makes one or two offers, and each such event would cause more
  * calls. The master's backlog would then grow by itself. With a pause, one event and its answer
  * cover many offers.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
  */
 import { PAUSE_MS_MAX, PAUSE_MS_MIN, RUN_FACTOR } from '../tuning.ts'
 

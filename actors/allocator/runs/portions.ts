@@ -8,16 +8,6 @@
  * A slow client gets one portion, and the other agents with the next general run. After the master
  * has stalled, all clients count as slow, and lending each of them the whole cluster for every job
  * would keep them slow.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - general run: a run that serves all clients, such as the periodic one. Other runs serve mainly
- *   the clients that wait.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
  */
 import type { Cluster } from '../cluster.ts'
 import { isSlow, type RunInfo } from '../model.ts'

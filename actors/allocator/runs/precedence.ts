@@ -13,21 +13,9 @@
  * can start a run at once, and an idle cluster still makes only one offer for each agent and
  * interval.
  *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - general run: a run that serves all clients, such as the periodic one. Other runs serve mainly
- *   the clients that wait.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - recall: protected offers are lent before their time is up, because another client needs the
- *   resources.
- * - round: the periodic runs in which each idle client gets a turn.
- * - fresh: resources of the agent were freed in the last 100 ms. An idle client is then in the
- *   first tier too, because it may have new work without saying so.
- * - rest: the time after an offer of a fresh agent in which an idle client stays out of that tier.
- * - allowance: the CPUs that a slow client may have in protected offers.
+ * An agent is fresh for 100 ms after resources were freed on it. An idle client is then in the
+ * first tier too, because it may have new work without saying so. After such an offer the client
+ * rests: it stays out of that tier for a while.
  */
 import type { Resource } from '../../../protocol/v1/resources.ts'
 import type { Cluster } from '../cluster.ts'

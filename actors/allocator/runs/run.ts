@@ -8,25 +8,6 @@
  * - lent offers for the other slow clients.
  *
  * triggers.ts decides when a run starts, and executes it in slices.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - general run: a run that serves all clients, such as the periodic one. Other runs serve mainly
- *   the clients that wait.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - plan: room that a preemption is making for a demand, with the victims that must end for it.
- * - passed by: a run found no client for an agent's free resources, so later runs may skip the
- *   agent until something changes.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
  */
 import type { Share } from '../../../protocol/allocator/index.ts'
 import {
@@ -54,6 +35,7 @@ import { isDemandMet, noteOffer } from './precedence.ts'
 import { wakeForRun, wakeSlow } from './skips.ts'
 import { Walk } from './walk.ts'
 
+/** One pass of a run over its agents, such as the pass for unmet guarantees. */
 export interface Stage {
   /** The agents that the stage has not served yet. */
   readonly agents: Iterator<Agent>
@@ -63,6 +45,7 @@ export interface Stage {
   readonly isComplete?: (() => boolean) | undefined
 }
 
+/** One pass of the allocator over agents, which makes offers. */
 export class Run implements RunInfo {
   readonly queuedMs: number
   readonly number: number

@@ -8,22 +8,6 @@
  *     it is slow, and at its allowance              `wakeSlow`
  *     it is idle                                    `updateWaiting`, or `wakeSlow`
  *     it rests, or is in another tier               `wakeForRun`
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - walk: one traversal of the share tree, which finds the clients that get one agent's resources.
- * - general run: a run that serves all clients, such as the periodic one. Other runs serve mainly
- *   the clients that wait.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - allowance: the CPUs that a slow client may have in protected offers.
- * - tier: a run asks waiting clients first, then those without an offer in this round, then the
- *   rest (precedence.ts).
- * - rest: a time in which an idle client is not offered freshly freed resources.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
  */
 import type { Cluster } from '../cluster.ts'
 import type { Agent, Client, RunInfo } from '../model.ts'

@@ -6,20 +6,6 @@
  *
  * A long run is divided into slices of 6 ms, between which other messages are handled. The master
  * gets the offers in batches, and the run goes on when the master has answered.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - run: one pass of the allocator over agents, which makes offers.
- * - general run: a run that serves all clients, such as the periodic one. Other runs serve mainly
- *   the clients that wait.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - nomination: room that is kept for one waiting task or gang as it comes free. Nothing is killed
- *   for it.
- * - stage: one pass of a run over its agents.
- * - portion: the number of offers after which a stage for a client that has revived stops.
  */
 
 import Type from 'typebox'

@@ -6,31 +6,6 @@
  *
  * The tree calls `enter` for each role, which computes the role's part: the free resources that
  * reservations allow the role. It then calls `visit` for each client of the role.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
- * - general run: a run that serves all clients, such as the periodic one. Other runs serve mainly
- *   the clients that wait.
- * - quota: the guarantee (a minimum) and the limit (a maximum) of a top-level role, including its
- *   subroles.
- * - headroom: the free resources that are held back for unmet guarantees.
- * - plain resources: scalars that are neither reserved nor revocable. Quotas limit only these.
- * - minimum: the least that an offer must contain, by default 0.01 CPUs or 32 MB of memory.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
- * - passed by: a run found no client for an agent's free resources, so later runs may skip the
- *   agent until something changes.
- * - tier: waiting clients are asked first, then idle clients. Each tier has its own pass through
- *   the tree (precedence.ts).
- * - ledger: the record of which client has which resources of which agent.
- * - lent offer: an offer that stays valid, while its resources count as free and may be offered to
- *   other frameworks too.
- * - protected offer: an exclusive offer to a slow client. Nobody else is offered its resources.
- * - allowance: the CPUs that a slow client may have in protected offers.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
  */
 import { invariant } from '../../../src/base/invariant.ts'
 import { subtract } from '../../../src/resources/index.ts'

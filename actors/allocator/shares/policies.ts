@@ -2,9 +2,6 @@
  * A policy determines the order in which siblings are offered resources. Siblings are the top-level
  * roles, the subroles of one role, or the frameworks of one role. A policy may also say what it
  * costs to preempt a task. A custom policy is a module whose default export is a `Policy`.
- *
- * Terms:
- * - gang: tasks that are of use only if they all start together.
  */
 import { MesetaError } from '../../../protocol/errors.ts'
 import { importDefault } from '../../../src/modules/find.ts'

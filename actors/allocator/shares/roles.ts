@@ -5,15 +5,6 @@
  * `a/b` gets half of what `a` gets, and each framework a sixth.
  *
  * A role exists while the role or one of its subroles has frameworks.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
- * - to open a client: to note that it may now take resources that earlier runs did not offer it,
- *   for example after REVIVE.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
  */
 import type { Quota, Quotas } from '../quotas/quota.ts'
 import { ROOT, type ShareTree } from './share-tree.ts'

@@ -2,18 +2,6 @@
  * A node of the share tree, and the order of siblings. A leaf is a client, and an inner node is a
  * role. Each node has the sum of the holdings below it, from which its share is computed. With 20
  * of 100 CPUs and 50 of 1,000 GB, a node has a share of 0.2.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
- * - walk: one traversal of the share tree, which finds the clients that get one agent's resources.
- * - slow client: a client that has let an offer go unanswered for too long (500 ms or more), or has
- *   an operator's grant. Other clients are prompt.
  */
 import { invariant } from '../../../src/base/invariant.ts'
 import type { WeightedSampler } from '../draw.ts'

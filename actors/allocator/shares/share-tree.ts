@@ -8,20 +8,6 @@
  * of walk (sibling-queue.ts), and a skipped child leaves that queue until it is woken. With 1,000
  * idle clients and 2 that wait, a walk for waiting clients visits 2 leaves. runs/skips.ts has the
  * kinds.
- *
- * Terms:
- * - client: a framework in one of its roles.
- * - holding: all that a client has of one agent, in tasks, exclusive offers and kept room. The
- *   ledger is the record of all holdings.
- * - millis: thousandths of a resource, so 1.5 CPUs are 1500. A vector of millis has one entry for
- *   each resource name, at the number of that name.
- * - share: the largest fraction of any resource of the cluster that a role or client holds. By
- *   default, the smallest share for its weight is served first.
- * - fair share: the part of the cluster that the weights give a role or client.
- * - walk: one traversal of the tree, which finds the clients that get one agent's resources.
- * - active: the client takes offers, or the role has such a client.
- * - waiting client: a client that has lately asked for offers or launched, and has not declined
- *   many offers since. The opposite is an idle client.
  */
 import { invariant } from '../../../src/base/invariant.ts'
 import type { Random } from '../../../src/runtime/ports.ts'
@@ -67,6 +53,7 @@ export interface ShareTreeOptions {
   readonly excluded: readonly string[]
 }
 
+/** The roles (inner nodes) and clients (leaves), in the order in which they are served. */
 export class ShareTree {
   readonly #policy: Policy
   readonly #random: Random

@@ -3,12 +3,6 @@
  * change takes one child out of the order, and the next walk puts the child back by binary search.
  * If 1 of 1,000 frameworks has got an offer, that costs at most about 10 comparisons, not a sort. A
  * queue that no walk uses costs almost nothing.
- *
- * Terms:
- * - share tree: the roles (inner nodes) and clients (leaves), in the order in which they are
- *   served.
- * - walk: one traversal of the share tree, which finds the clients that get one agent's resources.
- * - kind: a small number for the clients that a walk visits, for example only those that wait.
  */
 
 /**
