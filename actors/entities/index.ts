@@ -2,10 +2,6 @@
  * The public API of *entities*: actors with a type and an id, whose state survives any crash.
  * `entity()` declares a type, `entities()` runs types on a node, and `entitiesOf()` gives a caller
  * their handles. Guide: docs/develop/entities.md. README.md has the vocabulary of this folder.
- *
- * Entities are stored in a *replicated state*, a store of named variables that the nodes of a
- * service share. A node's *host* is the actor that loads entities from there and runs their code. A
- * *given-up* message could not be handled, and is kept for an operator to retry or discard.
  */
 import { resolve } from 'node:path'
 import { mebibyte } from '../../src/base/bytes.ts'

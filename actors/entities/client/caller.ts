@@ -2,11 +2,8 @@
  * Sends requests to entities, and repeats each request until its entity has answered, on whichever
  * node the entity runs by then.
  *
- * - A *host* is the actor that runs entities on one node. placement.ts chooses the host.
  * - A *call* is one request, from `ask` until its promise settles.
  * - An *attempt* is one sending of a call to a host.
- * - A *receipt* is what an entity stores of a request that it has taken (store/receipts.ts).
- * - A host is *on trial* if an update has started it, and it has not been healthy yet.
  *
  * All attempts of a call carry the same caller id and number. By those two, the entity finds its
  * receipt, so the call takes effect once. Example: host A stores the turn of call 7, and crashes

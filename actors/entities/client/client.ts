@@ -1,10 +1,9 @@
 /**
  * Lets ordinary code use entities, through handles whose requests are promises (handles.ts).
  *
- * Each call of `entitiesOf` starts one actor. That actor follows the group of *hosts*, which are
- * the actors that run entities, one on each node. The actor owns a `Placement`, which chooses the
- * host of an entity, and a `Caller`, which sends and repeats the requests. A *label* is the name of
- * a type of entity.
+ * Each call of `entitiesOf` starts one actor. That actor follows the group of hosts. The actor owns
+ * a `Placement`, which chooses the host of an entity, and a `Caller`, which sends and repeats the
+ * requests.
  */
 
 import { ReadHistory } from '../../../protocol/entities/history.ts'

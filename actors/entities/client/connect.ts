@@ -2,9 +2,6 @@
  * Connects a separate program, such as a script or a web server, to the entities of one type.
  * `connectEntities` combines `connectActors` and `entitiesOf`. Each call opens a connection of its
  * own, so a program with several types calls those two functions itself, and shares one connection.
- *
- * An *entity* is an actor with an id, such as the order `o-17`, whose state the cluster stores. The
- * *broker* is the NATS server that carries the cluster's messages.
  */
 
 import type { Message } from '../../../protocol/schemas/message.ts'

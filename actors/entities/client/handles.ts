@@ -2,9 +2,7 @@
  * The types that callers of entities work with. A *set* stands for all entities of one type, and
  * `set.get(id)` returns the *handle* of one entity. client.ts implements both.
  *
- * A *turn* is an entity's handling of one message. A *view* is the part of the state that the type
- * shows to callers. A *plain machine* is an XState machine whose events are its messages. The
- * *path* of a state names the state with its parents, as in `open.unpaid`.
+ * The *path* of a state names the state with its parents, as in `open.unpaid`.
  */
 
 import type { EntityHistory } from '../../../protocol/entities/history.ts'

@@ -1,11 +1,6 @@
 /**
  * Lets a program serve the metrics of the entities on its own node. A program needs this if no
  * gateway of a cluster collects those metrics, as with `openEntities`.
- *
- * An *entity* is an actor with an id and a stored state. A *node* is a process that runs actors. It
- * hosts entities if it has started the actor that `entities()` describes. The *gateway* is the
- * cluster's HTTP server. A `cx` is the context through which an actor sends and spawns. A *spec*
- * describes an actor to start. A *family* is a Prometheus metric with all its labelled values.
  */
 import { MeasureEntities } from '../../../protocol/work/entity-metrics.ts'
 import { entityFamilies } from '../../../src/base/metrics/entity-families.ts'

@@ -1,6 +1,6 @@
 /**
- * Decides which host an entity belongs to. A *host* is the actor that runs entities on one node.
- * All hosts are members of one group, which this class follows. A *label* names a type of entity.
+ * Decides which host an entity belongs to. All hosts are members of one group, which this class
+ * follows.
  *
  * Each host of the type gets a weight, which is a hash of the node's name and the entity's name.
  * The host with the highest weight wins (rendezvous hashing). So a node that comes or goes moves
@@ -8,11 +8,10 @@
  * new node, and none move between the other three.
  *
  * Two nodes may disagree about an entity's host for a while. That makes requests slower, but never
- * wrong, because only the current copy of an entity can commit (host/turns/activation.ts).
+ * wrong, because only the current copy of an entity can commit (host/commits/committer.ts).
  *
- * A host is *on trial* if an update has started it, and it has not been healthy yet. Such a host
- * *withholds* its types: it leaves them to the healthy hosts, so that the update can still be
- * reverted (host/updates/trial.ts).
+ * A host on trial *withholds* its types: it leaves them to the healthy hosts, so that the update
+ * can still be reverted (host/updates/trial.ts).
  */
 import { crc32 } from 'node:zlib'
 import { DescribeHost, type EntityAddress } from '../../../protocol/entities/index.ts'

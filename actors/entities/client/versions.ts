@@ -3,13 +3,8 @@
  * update of a service, old and new nodes run side by side, and caller.ts uses these functions to
  * send a request again to a node that can take it.
  *
- * An *entity* is an actor with an id, such as the order `o-17`, whose state the cluster stores. A
- * *service* is a program that the cluster keeps running, and a *node* is one of its processes. A
- * *turn* is one run of an entity's code.
- *
- * A *version* is the number that the author gives to a type of entity, by default 1. The request
- * `INSPECT` reads an entity without a turn. It succeeds even if the state cannot be read, and then
- * has a `problem`.
+ * The request `INSPECT` reads an entity without a turn. It succeeds even if the state cannot be
+ * read, and then has a `problem`.
  */
 import { INSPECT } from '../../../protocol/entities/index.ts'
 import type { Details } from '../../../protocol/errors.ts'

@@ -1,7 +1,7 @@
 /**
  * The caller's side of `watch` and `waitFor`, which follow the committed states of an entity.
  *
- * - A *watcher* is one call of `watch`.
+ * - Each watcher is one call of `watch`.
  * - A *cursor* marks the last update that a watcher has got.
  * - A *poll* is one request for the updates after a cursor. The entity answers as soon as it has
  *   news, or after 5 s (`WATCH_HOLD_MS`) without news.

@@ -1,11 +1,6 @@
 /**
  * Types of entities, as their authors write them: the options of `entity()`, and the `cx` that an
  * entity's code gets. This file has only types. Guide: docs/develop/entities.md.
- *
- * An *entity* is an actor with an id, whose state is stored. A *turn* is one synchronous run of its
- * code, for one message or timer. A *request* is a message whose caller waits for an answer. A
- * *table* is a type with one handler for each message, and any other type is an XState machine. A
- * *watcher* is a caller that follows the changes of an entity.
  */
 import type { TSchema } from 'typebox'
 import type { AnyStateMachine, SnapshotFrom } from 'xstate'

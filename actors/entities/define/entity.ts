@@ -1,13 +1,11 @@
 /**
  * `entity()`, which declares a type of entity. It checks the author's options, and returns the type
  * in the form that a node runs (`Hosted` in turn.ts). An author can write a type in three ways:
- * - a *plain machine*, `entity(machine, { label })`, which takes flat XState events (plain.ts);
+ * - a plain machine, `entity(machine, { label })`, which takes flat XState events (plain.ts);
  * - a machine with declared messages, `entity({ label, messages, machine })`;
  * - a *table*, `entity({ label, messages, init, handlers })`, with one function for each message.
  *
- * Each way gives a `Logic`, which runs the turns. A *turn* is one synchronous run of an entity's
- * code, from its stored state to its next state. The *view* is the part of the state that watchers
- * see.
+ * Each way gives a `Logic`, which runs the turns.
  */
 
 import type { TSchema } from 'typebox'

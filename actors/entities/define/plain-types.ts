@@ -1,13 +1,12 @@
 /**
- * What the compiler infers from a *plain machine*, which is an XState machine that is given to
- * `entity(machine, options)`. This file has only types. They make `order.send({ type: 'PYA' })` a
- * compile error, and give each answer its type.
+ * What the compiler infers from a plain machine (plain.ts). This file has only types. They make
+ * `order.send({ type: 'PYA' })` a compile error, and give each answer its type.
  *
  * The types read a machine by its shape, such as the parameters of its `transition`. XState's own
  * helpers would not work, because the machine may come from a project's own copy of XState.
  *
- * An entity's *view* is what its callers and watchers see of it. A schema has an *input*, which
- * callers send, and an *output*, which the machine gets. The two differ if the schema has defaults.
+ * A schema has an *input*, which callers send, and an *output*, which the machine gets. The two
+ * differ if the schema has defaults.
  */
 import type { TSchema } from 'typebox'
 import type { Message } from '../../../protocol/schemas/message.ts'

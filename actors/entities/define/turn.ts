@@ -1,14 +1,9 @@
 /**
- * One *turn* of an entity: one synchronous run of its code, for one message, timer or event of an
- * *invocation* (a promise, callback or observable of its machine).
+ * One turn of an entity, for one message, timer or event of an invocation.
  *
- * A turn begins with the entity's stored *record*, and only collects what should happen: the new
- * state, timers, answers and messages. The *host*, which is the actor that runs a node's entities,
- * stores all that in one commit. So a turn that throws is simply dropped: if a handler calls
- * `cx.send` and then throws, nothing is sent.
- *
- * A *request* is a message whose caller waits for an answer. *Mail* goes from one entity to
- * another.
+ * A turn begins with the entity's stored record, and only collects what should happen: the new
+ * state, timers, answers and messages. The host stores all that in one commit. So a turn that
+ * throws is simply dropped: if a handler calls `cx.send` and then throws, nothing is sent.
  */
 import type { TSchema } from 'typebox'
 import type { AnyStateMachine } from 'xstate'
@@ -160,6 +155,7 @@ export interface TurnEnvironment {
 
 export class LimitError extends Error {}
 
+/** One synchronous run of an entity's code, and all that the run wants to happen. */
 export class Turn {
   readonly self: EntityAddress
   readonly cx: EntityContext

@@ -3,16 +3,11 @@
  * messages and its periodic work. If the host ends, nothing is lost, because an entity tells
  * nothing before it is stored in the replicated state, which all nodes share.
  *
- * - The hosts of all nodes form a group. The placement assigns each entity to one member, and the
- *   entities of one host are its share. With 3 hosts, each share is about a third of the entities.
- * - An activation (activation.ts) is an entity in memory. A request creates the activation, and the
- *   host drops the activation when it is idle or belongs to another node.
- * - A sweep is a pass over stored variables that finds entities with work but no caller: timers,
- *   mail from other entities, and invocations such as promises.
- * - A node is on trial (trial.ts) from its start by an update until it passes its health check.
- *   Meanwhile the node withholds each type that other nodes can host: it takes no share of that
- *   type.
- * - An entity is set aside, and gets no turns, if its code has hung or ended a node (crashes.ts).
+ * - The hosts of all nodes form a group, and the placement assigns each entity to one member. With
+ *   3 hosts, each share is about a third of the entities.
+ * - A request creates the entity's activation (activation.ts), and the host drops the activation
+ *   when it is idle or belongs to another node.
+ * - Sweeps (sweeps.ts) find the entities that have work but no caller.
  */
 import {
   AskEntity,

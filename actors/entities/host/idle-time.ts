@@ -1,16 +1,12 @@
 /**
  * Keeps a test's clock from skipping past the work of entities. Such a clock jumps to the next
- * timer of the runtime whenever nothing runs. But the host, which runs the entities of a node,
- * finds stored timers, mail and waiting invocations by polling the replicated state, so no timer of
- * the runtime stands for that work. This file sets an empty timer, at which the clock stops.
+ * timer of the runtime whenever nothing runs. But the host finds stored timers, mail and waiting
+ * invocations by polling the replicated state, so no timer of the runtime stands for that work.
+ * This file sets an empty timer, at which the clock stops.
  *
  * Example: a test skips 24 hours, and an entity that is not in memory has a timer in 1 hour. The
  * empty timer stops the clock after 1 hour, so that the entity's timer fires then, and not 23 hours
  * late.
- *
- * The *replicated state* is the key-value store that holds the entities. An *invocation* is a
- * promise or callback that an entity has started. It waits if its author has limited how many run
- * at once, or start in a second. A `SweepHost` is the part of the host that the polls use.
  */
 import { ListVariables } from '../../../protocol/state/index.ts'
 import { QUEUE_PREFIX } from '../store/queue.ts'

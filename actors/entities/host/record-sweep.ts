@@ -1,8 +1,7 @@
 /**
- * Reads the *record*, the stored value, of each entity of this node, also of the entities that
- * nobody asks. One such pass is a *sweep*. The host requests a sweep whenever the records may come
- * from other code: after its *share*, the set of entities that this node runs, has changed, and
- * after a restore from a backup.
+ * Reads the record of each entity of this node, also of the entities that nobody asks. The host
+ * requests such a sweep whenever the records may come from other code: after its share has changed,
+ * and after a restore from a backup.
  *
  * So an entity that is unreadable or failing shows in `meseta status`. The sweep also does for idle
  * entities what their next turn would do:

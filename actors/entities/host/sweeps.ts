@@ -1,12 +1,10 @@
 /**
- * How a *host*, the actor that runs the entities of a node, finds the entities that have work but
- * no caller. Such work is stored as variables in the replicated state, and a *sweep* is one pass
- * over the names of the variables with one prefix.
+ * How a host finds the entities that have work but no caller. Such work is stored as variables in
+ * the replicated state, and a *sweep* is one pass over the names of the variables with one prefix.
  *
  * This file has the loop of all sweeps, and two of them: the sweep for the timers that are due, and
- * the sweep for the *tickets* with which promises wait for a limit such as `runningMax`.
- * mail-sweep.ts and record-sweep.ts have the other two. Every host lists all names, and acts only
- * on the names of its own entities.
+ * the sweep for tickets (slots.ts). mail-sweep.ts and record-sweep.ts have the other two. Every
+ * host lists all names, and acts only on the names of its own entities.
  */
 import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import { ListVariables } from '../../../protocol/state/index.ts'

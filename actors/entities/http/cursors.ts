@@ -1,6 +1,6 @@
 /**
- * Remembers how far a client has followed each entity of a stream of server-sent events. A *target*
- * is one such entity. Its *cursor* marks the last update that the client was sent.
+ * Remembers how far a client has followed each entity of a stream of server-sent events. The
+ * *cursor* of each such target marks the last update that the client was sent.
  *
  * The id of each event holds all cursors, as `TAG_CURSOR.TAG_CURSOR`. The client sends the last id
  * back when it reconnects, so the server needs to remember nothing.

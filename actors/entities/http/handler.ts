@@ -2,9 +2,7 @@
  * Serves entities over HTTP, as a function from `Request` to `Response`. Guide:
  * docs/develop/entity-http.md.
  *
- * A *route* publishes one type of entity under a name, such as `orders` (routes.ts). A *target* is
- * a route with the id of one entity. A *view* is the part of an entity's state that its type lets
- * clients see. Code here refuses a request by throwing a `Problem` (responses.ts).
+ * Code here refuses a request by throwing a `Problem` (responses.ts).
  *
  *     PUT  /ROUTE/ID            creates the entity
  *     POST /ROUTE/ID/NAME       sends the message NAME to the entity

@@ -1,8 +1,6 @@
 /**
- * Builds the OpenAPI 3.1 document of the HTTP handler of entities. A *route* publishes one type of
- * entity under a name, and a *view* is the part of the state that clients may see. The document
- * names only what the routes publish: a route with `send: ['PAY']` does not reveal that its type
- * also takes REFUND.
+ * Builds the OpenAPI 3.1 document of the HTTP handler of entities. The document names only what the
+ * routes publish: a route with `send: ['PAY']` does not reveal that its type also takes REFUND.
  */
 import { EntityHistory } from '../../../protocol/entities/history.ts'
 import type { Message } from '../../../protocol/schemas/message.ts'

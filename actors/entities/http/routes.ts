@@ -1,11 +1,9 @@
 /**
- * Checks the routes that an application gives to the HTTP handler of entities. A *route* publishes
- * one type of entity under a name, such as `orders`. The checks run once, so a mistake stops the
- * application at its start and publishes nothing.
+ * Checks the routes that an application gives to the HTTP handler of entities. The checks run once,
+ * so a mistake stops the application at its start and publishes nothing.
  *
- * A *plain machine* is an XState machine whose events are its messages, and which the message
- * `CREATE` starts. Entities of other types are created by their first message. A *view* is the part
- * of the state that a type lets clients see.
+ * The message `CREATE` starts a plain machine. Entities of other types are created by their first
+ * message.
  */
 import type { TSchema } from 'typebox'
 import { CREATE } from '../../../protocol/entities/index.ts'

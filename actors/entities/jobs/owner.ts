@@ -4,8 +4,8 @@
  * the runs that they no longer need. ../store/jobs.ts lists those steps.
  *
  * An entity that waits for a run is not in memory, and has no deadline. The scheduler keeps the end
- * of a run until it is released, and the node has one long poll for the ends of all its runs. For each
- * end it loads the entity, and marks the job in the *record*, the entity's stored value.
+ * of a run until it is released, and the node has one long poll for the ends of all its runs. For
+ * each end it loads the entity, and marks the job in the record.
  *
  * Nothing here is stored. A node that gains entities lists all runs of the owner again, and checks
  * the jobs that it finds in their records. Entities store what they still have to submit and release.

@@ -1,6 +1,6 @@
 /**
- * The calls of a *host*, the actor that runs the entities of a node, to the scheduler of jobs
- * (protocol/work/submissions.ts). Each call here may be repeated.
+ * The calls of a host to the scheduler of jobs (protocol/work/submissions.ts). Each call here may
+ * be repeated.
  *
  * A call has one of three ends. It is answered. Or it is refused for what it asks, which fails the
  * attempt of a job. Or it meets an *obstacle*, such as a failover or a missing login, which says

@@ -2,12 +2,11 @@
  * Lists what is stuck among the entities of a service, and retries, discards or resumes it. This
  * code runs in the operator's command `meseta entity`, not on a node.
  *
- * A *host* is the actor that runs entities on one node. Hosts know which of their entities are
- * unreadable or failing, have old messages waiting, or are *set aside*, which means stopped because
- * their code has crashed or hung a node.
+ * Hosts know which of their entities are unreadable or failing, have old messages waiting, or are
+ * set aside.
  *
- * A *given-up* message is one that its receiver could not take. It has a variable of its own in the
- * service's replicated state, so this code reads and changes such messages without any host.
+ * A given-up message has a variable of its own in the service's replicated state, so this code
+ * reads and changes such messages without any host.
  */
 import { pack } from '../../../protocol/encoding/codec.ts'
 import {

@@ -1,11 +1,10 @@
 /**
  * A `Change` collects what some turns of one entity want to store, and what may happen once that is
- * stored. A *turn* is the handling of one request, message or timer. All turns that an entity takes
- * while its previous commit is under way share the next change, and so share one commit.
+ * stored. All turns that an entity takes while its previous commit is under way share the next
+ * change, and so share one commit.
  *
  * A commit stores and removes (*expunges*) variables of the replicated state, all or none, provided
- * that the *expected* variables still have their versions. The entity's main variable is its
- * *record*.
+ * that the *expected* variables still have their versions.
  */
 import type { Payload } from '../../../protocol/schemas/message.ts'
 import { type CommitVariables, RESTORING } from '../../../protocol/state/index.ts'

@@ -1,6 +1,5 @@
 /**
- * The history of an entity: one *entry* for each of its last turns. A *turn* is the handling of one
- * request, message, timer or result of a promise.
+ * The history of an entity: one *entry* for each of its last turns.
  *
  * The history is part of the entity's record. So it is committed, saved and removed with the
  * record, and needs no variable of its own that a full replicated state could refuse.

@@ -1,5 +1,5 @@
 /**
- * How the *record*, the stored value of an entity, keeps the entity's jobs.
+ * How the record keeps the entity's jobs.
  *
  * An invocation of `fromJob` has one `StoredJob` for each attempt. The scheduler knows the attempt
  * by its `key`, and starts at most one run for a key. Each step is committed before the next begins:

@@ -1,8 +1,6 @@
 /**
  * Lists the names of variables in the replicated state of entities, for a node's background work
  * and for the operator's command. None of these functions starts an entity.
- *
- * A *label* names a type of entity. An entity's *record* is the variable `@entity/LABEL/ID`.
  */
 import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { FetchVariables, ListVariables } from '../../../protocol/state/index.ts'

@@ -1,8 +1,6 @@
 /**
- * The stored queues of invocations. An *invocation* is a promise or callback that an entity's
- * machine has started, and `run` is its id. Invocations with a `runningMax` or an
- * `attemptsPerSecondMax` wait in the replicated state, so that their entities need not stay in
- * memory.
+ * The stored queues of invocations. Invocations with a `runningMax` or an `attemptsPerSecondMax`
+ * wait in the replicated state, so that their entities need not stay in memory.
  *
  * - A *pool* is the invocations of one type of entity that share such a limit.
  * - The *place* of an invocation is the time, in microseconds, from which it may run.

@@ -1,7 +1,6 @@
 /**
  * Keeps the recent past of a watched entity, and works out what a watcher has not seen of it.
  *
- * - A *view* is what watchers see of the entity's state after one commit.
  * - A *batch* is the events that the entity's machine has emitted in one commit.
  * - A *revision* is the `stamp` of a committed record: a time in microseconds that rises with each
  *   write.

@@ -14,12 +14,8 @@
  * queue.ts, given-up.ts and host/updates/retiming.ts describe further variables.
  *
  * - The *label* names the entity's type. The *name* of an entity is `LABEL/ID`, as in `order/17`.
- * - A *turn* is the entity's handling of one request, message or timer.
  * - A *stamp* is a time in microseconds that only rises for one entity, whatever the clocks do.
- * - An *invocation* is a promise or callback that the entity's machine has started. A field that is
- *   called `run` holds the id of an invocation.
- * - A *receipt* is the stored answer to a request, and a *key* is a user's idempotency key. Both
- *   make a repeated request take effect once (receipts.ts).
+ * - A field that is called `run` holds the id of an invocation.
  *
  * A node keeps the fields that it does not know, but does not update them. So a record that was last
  * written in an earlier format may have outdated fields of a later one.

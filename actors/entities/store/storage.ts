@@ -2,9 +2,7 @@
  * Sends the loads and commits of a node's entities to the replicated state, and lets many entities
  * share one request.
  *
- * A *variable* is a named value with a version. An entity's *record* is its main variable. A
- * *commit* stores what some turns of one entity have changed, provided that the record still has
- * the expected version. A *batch* is the commits that share a request.
+ * A *batch* is the commits that share a request.
  *
  * The replicated state applies a batch as a whole or not at all. If one entity's commit spoils a
  * batch, this class fails that commit, and sends the others again.

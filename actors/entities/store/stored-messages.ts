@@ -2,9 +2,9 @@
  * A *stored message* is a message from one entity to another, once the sender's commit has stored
  * it. Until the receiver has handled the message, the message is in exactly one of three places:
  * - the receiver's *mailbox*, as a variable of its own in the replicated state;
- * - the receiver's *record*, which is its main variable: as a deferred message, or as a timer if
- *   the message's turn has thrown and is tried again;
- * - the list of *given-up* messages, where an operator can retry or discard it (given-up.ts).
+ * - the receiver's record: as a deferred message, or as a timer if the message's turn has thrown
+ *   and is tried again;
+ * - the list of given-up messages, where an operator can retry or discard it (given-up.ts).
  *
  * `release` is the only way out of these places, and it demands the message's *outcome*, which says
  * what becomes of the message. The removal and the outcome are in one commit, so no message
@@ -12,9 +12,8 @@
  * discarded. Then the list has 2 more variables, and the count of discarded messages has grown by
  * 1.
  *
- * A *turn* is one run of the receiver's code. A message is *deferred* if the receiver's machine
- * keeps it for a later state. A `Change` collects the writes of one commit: `expunge` deletes a
- * stored variable, and `unstore` only takes back a write of the same commit.
+ * In a `Change`, `expunge` deletes a stored variable, and `unstore` only takes back a write of the
+ * same commit.
  */
 import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import { FetchVariables } from '../../../protocol/state/index.ts'

@@ -7,8 +7,8 @@
  * details, context, number of added bytes]`. The number at the end lets this file find the context
  * without decoding the value.
  *
- * An *invocation*, which is a promise or callback that a machine has started, has no stored event.
- * Its context is in the field `run_traces` of the entity's record.
+ * An invocation has no stored event. Its context is in the field `run_traces` of the entity's
+ * record.
  */
 import type { TraceContext } from '../../../src/runtime/index.ts'
 import { isTraceContext } from '../../../src/runtime/tracing/spans.ts'

@@ -1,10 +1,8 @@
 /**
  * What passes between the turns of an entity and its invocations.
  *
- * A *turn* is one synchronous run of the entity's code. An *invocation* is a promise, callback or
- * observable, which runs between turns (outside.ts). During a turn, a *stand-in* takes the
- * invocation's place (stand-in.ts). A turn gives `Command`s to invocations, and each `Sent` of an
- * invocation becomes a later turn.
+ * Invocations run between turns (outside.ts), and have stand-ins during them (stand-in.ts). A turn
+ * gives `Command`s to invocations, and each `Sent` of an invocation becomes a later turn.
  */
 import type { AnyActorLogic } from 'xstate'
 import { type Child, type Event, isInline } from './internals.ts'

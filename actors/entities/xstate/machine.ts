@@ -1,14 +1,9 @@
 /**
- * The turns of an entity that is an XState machine. A *turn* is one synchronous run of the entity's
- * code, for one message, timer or event of an *invocation* (a promise, callback or observable).
+ * The turns of an entity that is an XState machine.
  *
- * Every turn has three steps: restore the *tree*, which is the machine with all its children, from
- * the stored snapshot (restore.ts); send the event (tree.ts); and store the tree again (save.ts).
- * No actor stays in memory between turns, so an entity that has just moved to another node behaves
- * like an entity that has not.
- *
- * A message is a *request* if a caller waits for its answer. A message from another entity is
- * *mail*.
+ * Every turn has three steps: restore the tree from the stored snapshot (restore.ts); send the
+ * event (tree.ts); and store the tree again (save.ts). No actor stays in memory between turns, so
+ * an entity that has just moved to another node behaves like an entity that has not.
  */
 import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
 import { CREATE } from '../../../protocol/entities/index.ts'

@@ -1,12 +1,10 @@
 /**
- * Runs an *invocation*, which is a real promise, callback or observable, between the turns of its
- * entity. A *turn* is one synchronous run of the entity's code. During a turn, a *stand-in* takes
- * the invocation's place in the *tree*, which is the machine with all its children (stand-in.ts,
- * tree.ts).
+ * Runs the real promise, callback or observable of an invocation, between the turns of its entity.
+ * During a turn, a stand-in takes its place in the tree (stand-in.ts).
  *
  * `Outside` is the XState system of one invocation. The invocation sees the other actors of its
  * entity as they were last committed, and each event that it sends becomes a later turn. Actors are
- * named by *session*, an id that is the same in every turn.
+ * named by session (references.ts).
  *
  * Example: a callback calls `sendBack({ type: 'TICK' })`. No machine is in memory to get that
  * event. So `relay` hands the event to the host, which restores the tree in a new turn and delivers

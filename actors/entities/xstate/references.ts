@@ -1,10 +1,10 @@
 /**
  * References to the actors of an entity, such as the result of `spawn` in a context.
  *
- * The actors of an entity exist for one *turn*, which is one synchronous run of its code. The next
- * turn builds new actors from the stored state. So a value that outlasts its turn names an actor by
- * its *session*, an id that is the same in every turn. A stored value holds a `StoredReference`. A
- * promise or callback, which runs between turns, holds a `Reference`.
+ * The actors of an entity exist for one turn. The next turn builds new actors from the stored
+ * state. So a value that outlasts its turn names an actor by its *session*, an id that is the same
+ * in every turn. A stored value holds a `StoredReference`. A promise or callback, which runs
+ * between turns, holds a `Reference`.
  */
 import { isPlain, STANDS_FOR } from '../store/data.ts'
 import type { Actor, Event, Snapshot, System } from './internals.ts'

@@ -1,16 +1,14 @@
 /**
- * Begins the turn of a machine. A *turn* is one synchronous run of an entity's code, and its *tree*
- * is the machine with all child actors (tree.ts). This file builds the tree from the form that
- * save.ts has stored (stored.ts). No action runs, because the actions have run in earlier turns. No
- * promise starts either: in a turn, a *stand-in* without effects takes the place of each promise,
- * callback or observable.
+ * Begins the turn of a machine. This file builds the tree (tree.ts) from the form that save.ts has
+ * stored (stored.ts). No action runs, because the actions have run in earlier turns. No promise
+ * starts either: in a turn, a stand-in takes the place of each invocation.
  *
- * A child's *session* is the id by which stored references name the child. A child's *logic* is its
- * code, which is not stored: the parent's machine has the logic under the name `src`.
+ * A child's *logic* is its code, which is not stored: the parent's machine has the logic under the
+ * name `src`.
  *
  * An *unlisted* child is missing from its parent's `children`, but still runs or is referred to. An
  * *unstarted* child was stopped before its start. `migrate` is the author's function that converts
- * the state of an older version. A *reminder* is a timer with a message to the entity itself.
+ * the state of an older version.
  */
 import type { AnyActorLogic, AnyActorScope, AnyStateMachine } from 'xstate'
 import type { Turn } from '../define/turn.ts'

@@ -1,11 +1,6 @@
 /**
- * Ends the turn of a machine. A *turn* is one synchronous run of an entity's code, and its *tree*
- * is the machine with all child actors (tree.ts). This file writes three things into the turn: the
- * encoded tree (stored.ts), the timers, and the ids of the running invocations.
- *
- * An *invocation* is a promise, callback or observable. During a turn, a *stand-in* takes its
- * place. A *member* is a child at any depth, and its *session* is the id by which references name
- * the child. A parent *lists* the children that are in its `snapshot.children`.
+ * Ends the turn of a machine. This file writes three things into the turn: the encoded tree
+ * (stored.ts), the timers, and the ids of the running invocations.
  */
 
 import { STATE_BYTES_MAX } from '../define/turn.ts'

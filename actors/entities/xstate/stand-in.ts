@@ -1,7 +1,6 @@
 /**
- * Keeps a turn from acting on the outside. A *turn* is one synchronous run of an entity's code, and
- * may still be undone until its commit has stored it. An *invocation* is a promise, callback or
- * observable of a machine.
+ * Keeps a turn from acting on the outside. A turn may still be undone until its commit has stored
+ * it.
  *
  * In a turn, a *stand-in* takes the place of each invocation. The stand-in only notes in the turn
  * that it was started, got an event or was stopped. The real actor gets these commands after the

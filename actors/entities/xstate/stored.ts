@@ -1,16 +1,13 @@
 /**
- * The stored form of a *tree*, which is an entity's machine with all its child actors, the tree's
- * *members*. save.ts writes this form after a *turn*, one run of the entity's code, and restore.ts
- * reads it. An author's `migrate`, which converts the state of an older version, sees it too.
+ * The stored form of a tree (tree.ts), whose child actors at any depth are its *members*. save.ts
+ * writes this form after a turn, and restore.ts reads it. An author's `migrate`, which converts the
+ * state of an older version, sees it too.
  *
  * The form is XState's persisted snapshot with more fields. Format 5 lacks them, so every added
  * field is optional. `order`, and a child's `status` and `id`, are also left out wherever restore.ts
  * can do without them.
  *
- * A parent *lists* a child under a *key* in `snapshot.children`. A child's *session* is an id that
- * is unique in the entity, and the same in every turn.
- *
- * The *outline* of a machine has facts about its definition, and is computed once (outline.ts).
+ * A parent *lists* a child under a *key* in `snapshot.children`.
  */
 import { type Actor, activeStates } from './internals.ts'
 import { type Naming, outlineOf } from './outline.ts'

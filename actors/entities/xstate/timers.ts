@@ -1,10 +1,9 @@
 /**
- * XState's scheduler for the time of one *turn*, which is one synchronous run of an entity's code.
- * XState calls `schedule`, `cancel` and `cancelAll` for `after` transitions and for delayed events.
+ * XState's scheduler for the time of one turn. XState calls `schedule`, `cancel` and `cancelAll`
+ * for `after` transitions and for delayed events.
  *
- * No real timer starts here. restore.ts fills the scheduler from the entity's *record*, which is
- * all that is stored of the entity, and save.ts writes the timers back. So a timer survives a
- * crash, and its entity need not stay in memory.
+ * No real timer starts here. restore.ts fills the scheduler from the entity's record, and save.ts
+ * writes the timers back. So a timer survives a crash, and its entity need not stay in memory.
  *
  * A timer has a *source*, the actor that has set it, and a *target*, the actor that gets its event.
  * A *spent* timer belongs to an `after` that has fired while its state stayed active, and has no

@@ -1,7 +1,6 @@
 /**
- * The *tree* of an entity: its machine with all child actors, for the time of one *turn*, which is
- * one synchronous run of the entity's code. restore.ts builds a tree from stored bytes, and save.ts
- * stores it.
+ * The *tree* of an entity: its machine with all child actors, for the time of one turn. restore.ts
+ * builds a tree from stored bytes, and save.ts stores it.
  *
  * The children are XState's own actors. The *root*, which is the entity's own machine, is not:
  * `Tree` calls that machine's `transition` itself. An XState actor would catch an error and end for
@@ -9,9 +8,7 @@
  * state.
  *
  * `Tree` is also the *system* of the children, through which all their events pass (internals.ts).
- * An *invocation*, which is a promise, callback or observable, does not run in the tree: a
- * *stand-in* takes its place (stand-in.ts). A *session* is the id of an actor that stays the same
- * in every turn.
+ * An invocation does not run in the tree: a stand-in takes its place (stand-in.ts).
  */
 import { type AnyActorLogic, type AnyActorScope, type AnyStateMachine, createActor } from 'xstate'
 import { watchActions } from '../../../src/runtime/actor/statechart.ts'

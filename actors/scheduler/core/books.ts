@@ -41,6 +41,7 @@ export interface Usage {
   readonly tasks: Set<BookedTask>
 }
 
+/** The sums of what the scheduler's own tasks use now. */
 export class Books {
   /** The serial of the task that was booked last. */
   serial = 0

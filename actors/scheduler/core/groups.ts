@@ -8,6 +8,7 @@ import type { Place, Template } from '../../../src/workloads/spec.ts'
 import type { TaskTimeLimit } from '../../../src/workloads/time-limit.ts'
 import type { TaskRecord } from './task-records.ts'
 
+/** The tasks of one service, or of one run of a job. */
 export interface TaskGroup {
   /** The record to write before a task is launched. */
   readonly record: string
@@ -100,6 +101,7 @@ export interface PendingTask {
   readonly binding?: VolumeBinding
 }
 
+/** The agent and the volumes that hold the data of an instance, or of named storage. */
 export interface VolumeBinding {
   /** In the label of its reservations, and at the beginning of its volume ids. */
   readonly id: string

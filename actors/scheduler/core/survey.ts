@@ -34,6 +34,7 @@ export interface SurveyedAgent
   readonly deactivated?: boolean
 }
 
+/** What the master last said about agents, quotas and weights. */
 export interface ClusterSurvey {
   /** All registered agents. */
   readonly registered: readonly SurveyedAgent[]

@@ -2,12 +2,8 @@
  * Fits waiting tasks into the current offers. One `Assignment` serves one decision of the queue
  * (queue/decision.ts). The decision says whose turn it is, and the assignment picks the offer.
  *
- * - A *waiter* is a group that wants tasks: a service (`isLasting`), or a run of a job. A *gang*
- *   (`together`) is a run whose tasks must all start at once.
- * - A `Want` is a waiter's next task, or its whole gang.
- * - The *gate* says what the waiters earlier in the queue have left, after their claims and
- *   reservations.
- * - A *pool* is the set of offers that a waiter may use (pools.ts).
+ * The *gate* says what the waiters earlier in the queue have left, after their claims and
+ * reservations.
  *
  * Example: an offer has 4 cpus, and the gate leaves 2 of them. Of three tasks of 1 cpu, two are
  * placed. The result is `blocked`, and the decision lets the third task claim or reserve room.

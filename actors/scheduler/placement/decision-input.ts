@@ -4,10 +4,8 @@
  * The input is not a copy: `books`, `surveyor` and `isClosed` read the live state, which does not
  * change during a decision.
  *
- * A *waiter* is a service, or a run of a job, that wants tasks. In a decision, a waiter may *claim*
- * free room until its offer arrives, or *reserve* room that running tasks will free. Both need a
- * *survey*, the master's answer about agents and quotas, of at most 60 s ago, because an older one
- * may show room that is gone. Without one, waiters only take offers.
+ * Claims and reservations need a survey that is at most 60 s old, because an older one may show
+ * room that is gone. Without one, waiters only take offers.
  *
  * - `books` has the sums of the scheduler's tasks, and `servedMs` when each role last started one.
  * - `restarts` is the room of crashed instances that are about to start again.

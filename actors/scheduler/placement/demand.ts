@@ -10,10 +10,6 @@
  *    gang.
  * 2. A service waits for particular agents (`awaitedPlaces`).
  * 3. The offer for a claim under a quota is overdue (`overdueClaims`).
- *
- * A *waiter* is a service (`isLasting`) or a run of a job that wants tasks. A *gang* (`together`)
- * starts all its tasks at once. A *claim* is free room that the queue has booked for a task until
- * its offer arrives. The `rank` of the class "spare" is 0, and that of "preferred" is 2.
  */
 
 import type { Resource } from '../../../protocol/v1/index.ts'

@@ -15,8 +15,8 @@
  *
  * So the driver that started last can always finish, and then the driver before it.
  *
- * The sizes of agents and quotas come from the *survey*, the master's last answer about them.
- * `state.driver` is something else: the scheduler's connection to the master.
+ * The sizes of agents and quotas come from the survey. `state.driver` is something else: the
+ * scheduler's connection to the master.
  */
 
 import type { Resource } from '../../../protocol/v1/index.ts'

@@ -1,7 +1,7 @@
 /**
- * Finds the *groups* (services, and runs of jobs) whose tasks no agent could run even if it were
- * idle, such as a task of 64 cpus among agents of 8. Such a group neither reserves room nor
- * preempts tasks, and users see `FITS_NOWHERE`.
+ * Finds the groups whose tasks no agent could run even if it were idle, such as a task of 64 cpus
+ * among agents of 8. Such a group neither reserves room nor preempts tasks, and users see
+ * `FITS_NOWHERE`.
  *
  * The scheduler sends the master the *need* of each task, its resources and rules, as a dry run.
  * The master answers only for the needs that it cannot satisfy. A dry run does not restrict the

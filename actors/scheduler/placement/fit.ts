@@ -5,10 +5,6 @@
  *
  * Example: an offer has 4 cpus. `take` places a task of 3, and `placementFailure` then reports a
  * lack of cpus for a task of 2.
- *
- * A task's *siblings* are the other tasks of its service or run. A *binding* records the agent and
- * the volumes of an instance's *own* storage. *Named* storage is volumes that several workloads can
- * mount. A *trial* is a placement on a copy of an offer, which launches nothing.
  */
 
 import type { Offer, OfferOperation, Resource } from '../../../protocol/v1/index.ts'

@@ -1,11 +1,7 @@
 /**
  * Looks beyond the current offers for agents that are worth waiting for (spread.ts). An agent may
  * have free room and yet no offer for the task's role, for example while another role has the
- * offer.
- *
- * The source is the *survey*, the master's last answer about all agents. A task's *siblings* are
- * the other instances of its service with the same value of the attribute that the service spreads
- * over, by default on the same host.
+ * offer. The survey shows such room.
  *
  * Example: the only offer is of agent a, which runs 2 instances. The survey shows room on b, which
  * runs none. Then b is a *rival* of that offer, and the service waits for b.

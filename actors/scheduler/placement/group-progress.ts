@@ -1,6 +1,6 @@
 /**
- * Tracks how far one *group* (a service, or a run of a job) has got while its tasks are fitted into
- * the current offers (assign.ts), and builds the request for each of its tasks.
+ * Tracks how far one group has got while its tasks are fitted into the current offers (assign.ts),
+ * and builds the request for each of its tasks.
  *
  * The group's waiting tasks are in `group.pending`, and are tried in that order. A task is *placed*
  * if it has got an offer, and *skipped* if it waits for another host while the tasks behind it go
@@ -9,10 +9,6 @@
  * The requests also keep a job off bad hosts. A retry *avoids* the agents where it has failed. A
  * *barred* agent fails every task of the role (failing-hosts.ts). Neither rule makes a task wait if
  * no other agent could ever run the task.
- *
- * A *waiter* is a group with waiting tasks, and `isLasting` marks a service. A used *binding* says
- * on which agent an instance has data. A task's *siblings* are the other tasks of its group. The
- * *survey* is the master's last answer about all agents.
  */
 
 import type { Offer } from '../../../protocol/v1/index.ts'

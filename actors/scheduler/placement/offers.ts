@@ -2,14 +2,6 @@
  * Asks the queue for a decision, and carries that decision out: launches the placed tasks, ends the
  * victims, declines the other offers, and asks the master for the claimed room.
  *
- * - A *waiter* is a service (`isLasting`) or a run of a job that wants tasks. A *gang* (`together`)
- *   starts all its tasks at once.
- * - A *claim* is free room that the queue has booked for a task until an offer for the task's role
- *   arrives.
- * - To *revive* a role makes the master forget what the role has declined, and allocate at once.
- * - The *survey* is the master's last answer about agents and quotas. The *books* are the sums of
- *   the scheduler's tasks.
- *
  * Example: agent a is offered to the role `lab`, but a task of `eng` is first in the queue and
  * claims a. The scheduler declines the offer and revives `eng`. The next offer of a launches the
  * task.

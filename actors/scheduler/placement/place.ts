@@ -1,11 +1,6 @@
 /**
- * The entry points of placement: `place` runs its steps once, and the other exports apply events to
- * its state.
- *
- * The scheduler calls `place` in each *evaluation*, its pass over the plans of all services and
- * jobs. A *group* is the tasks of one service or of one run of a job, and a *waiter* is a group
- * that wants tasks. To *revive* a role asks the master for offers, and to *suppress* a role stops
- * the offers.
+ * The entry points of placement: `place` runs its steps once in each evaluation, and the other
+ * exports apply events to its state.
  */
 
 import type { Offer } from '../../../protocol/v1/index.ts'

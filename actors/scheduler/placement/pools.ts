@@ -1,7 +1,6 @@
 /**
- * Decides which of the current offers each *waiter* may use. A waiter is a service (`isLasting`) or
- * a run of a job that wants tasks, and a *pool* is such a set of offers. One `Pools` serves one
- * assignment of tasks to offers (assign.ts).
+ * Decides which of the current offers each waiter may use. A *pool* is such a set of offers. One
+ * `Pools` serves one assignment of tasks to offers (assign.ts).
  *
  * An offer is in a waiter's pool if all of this holds:
  * - The offer is for a role that the task may use.

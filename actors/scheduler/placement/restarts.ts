@@ -1,6 +1,5 @@
 /**
- * Claims the room of a crashed instance until the instance waits in the queue again. To *claim* is
- * to book free room, so that no other work takes that room.
+ * Claims the room of a crashed instance until the instance waits in the queue again.
  *
  * An instance of a service pauses before its restart, and is not in the queue during the pause.
  * Example: an instance of 4 cpus crashes at 0 s, and may restart at 1 s. Without the claim, a job

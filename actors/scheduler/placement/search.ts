@@ -1,7 +1,7 @@
 /**
  * Chooses among the offers that a task fits. A task's *siblings* on an offer are the tasks of its
- * *group* (its service or run) that have the same value of the attribute `place.spread`: by
- * default, those on the same host. The preferences are, the strongest first:
+ * group that have the same value of the attribute `place.spread`: by default, those on the same
+ * host. The preferences are, the strongest first:
  * 1. A task without GPUs takes a host without GPUs.
  * 2. The task takes an offer with the fewest siblings.
  * 3. The task takes an offer that already has a task, so that fewer offers are broken up.

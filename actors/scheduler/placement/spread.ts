@@ -5,14 +5,14 @@
  * Offers show only a part of what is free. The rest may be on offer to another role, or in a launch
  * that is being written, or cut off because the first offer has used up the role's limit. Instances
  * never move, so a bad choice lasts. Therefore a service does not put an instance beside another
- * while the *survey*, the master's last answer about all agents, shows room on a better agent.
+ * while the survey shows room on a better agent.
  *
  * Example: a service runs one instance on agent a, and gets an offer only of a, although b is free.
  * The service declines. After 1.5 s it asks the master for exactly the room on b (demand.ts). After
  * 3 s it gives up, and takes a.
  *
  * A waiter's *patience* is the time for which it may still wait. `Spreading` is the record of one
- * such wait. A *group* is the tasks of one service (`isLasting`), or of one run of a job.
+ * such wait.
  */
 
 import { placesOf } from '../../../src/workloads/fit/attributes.ts'

@@ -1,10 +1,9 @@
 /**
- * The state of placement, the part of the scheduler that turns plans and offers into launches. None
- * of this state is stored, so a new leader begins all waits again.
+ * The state of placement, the part of the scheduler that turns plans and offers into launches. This
+ * state is only in memory. A new leader learns from the records of jobs which runs had reserved,
+ * and begins all other waits again.
  *
- * A *group* is the tasks of one service, or of one run of a job. To *claim* is to book free room
- * until the offer for it arrives. To *revive* a role asks the master for offers. "Monotonic" marks
- * times on the clock `cx.monotonic()`.
+ * "Monotonic" marks times on the clock `cx.monotonic()`.
  */
 
 import type { FrameworkState, Offer } from '../../../protocol/v1/index.ts'

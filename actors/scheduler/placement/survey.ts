@@ -1,7 +1,7 @@
 /**
- * Turns the agents of a *survey*, the master's last answer about all agents, into offers of what is
- * free on them. These offers are not real. They serve for trial placements, which show where a task
- * would fit although the master has not offered that room.
+ * Turns the agents of a survey into offers of what is free on them. These offers are not real. They
+ * serve for trial placements, which show where a task would fit although the master has not offered
+ * that room.
  *
  * What is free is the agent's size, less what other frameworks used at the time of the survey, less
  * what the scheduler's tasks use now. Example: an agent has 16 cpus. The survey showed 10

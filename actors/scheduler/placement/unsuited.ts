@@ -1,6 +1,5 @@
 /**
- * Lists the hosts that a request to the master must exclude for a *group* (a service, or a run of a
- * job).
+ * Lists the hosts that a request to the master must exclude for a group, as the survey shows them.
  *
  * A request selects agents only by their text attributes and host names. If the group cannot use a
  * host for another reason, the request must name that host, or the master would keep room there in
@@ -8,9 +7,6 @@
  *
  * Example: a task needs a feature that only agents a and b have. Its request excludes c and d with
  * the host pattern `c|d`.
- *
- * The facts come from the *survey*, the master's last answer about all agents. A *domain* is a
- * region or a zone.
  */
 
 import type { Offer } from '../../../protocol/v1/index.ts'

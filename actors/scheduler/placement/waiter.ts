@@ -1,7 +1,6 @@
 /**
- * The types for work that waits for room. A *group* is the tasks of one service, or of one run of a
- * job. A `Waiter` is built anew in each evaluation of the scheduler, whereas its `Wait` lasts as
- * long as the group wants tasks.
+ * The types for work that waits for room. A `Waiter` is built anew in each evaluation of the
+ * scheduler, whereas its `Wait` lasts as long as the group wants tasks.
  *
  * Example: a job wants 100 tasks, and gets them over an hour. It has one `Wait` for that hour. If a
  * retry is due later, a new `Wait` begins.

@@ -1,7 +1,6 @@
 /**
- * Finds the *waiters*: the groups that are in the queue. A *group* is the tasks of one service, or
- * of one run of a job. A service that wants 3 instances and runs 2 has one `pending` task, and so
- * is a waiter.
+ * Finds the waiters: the groups that are in the queue. A service that wants 3 instances and runs 2
+ * has one `pending` task, and so is a waiter.
  */
 
 import { rolesOfName } from '../core/roles.ts'

@@ -1,7 +1,5 @@
 /**
  * Tells the rest of the host, and other hosts, what they must know after each commit of an entity.
- * A host runs the entities of one node. A commit stores the turns of an entity in its record. The
- * owner of an entity is the node to which the placement assigns the entity.
  */
 import { EntityChanged } from '../../../../protocol/entities/index.ts'
 import { troublesOf } from '../inspection/inspection.ts'

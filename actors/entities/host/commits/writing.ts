@@ -1,14 +1,10 @@
 /**
- * Completes the commit of an entity. The entity's turns have changed its *record*, the main stored
- * value, in memory. This file adds that record to the commit, and updates the variables that follow
- * from the record:
+ * Completes the commit of an entity. The entity's turns have changed its record in memory. This
+ * file adds that record to the commit, and updates the variables that follow from the record:
  * - the `@due` variable, whose name tells the nodes when to wake the entity;
- * - the *tickets* of the invocations that wait for a limit such as `runningMax` (queue.ts);
- * - the keys of its jobs (jobs.ts);
- * - the index by which entities are listed by state (state-index.ts).
- *
- * An *invocation* is a promise or callback that the entity's machine has started. *Receipts* are
- * the stored answers that make a repeated request take effect once (receipts.ts).
+ * - the tickets of the invocations that wait for a slot (store/queue.ts);
+ * - the keys of its jobs (store/jobs.ts);
+ * - the index by which entities are listed by state (store/state-index.ts).
  */
 
 import { Change, EXCESS } from '../../store/change.ts'

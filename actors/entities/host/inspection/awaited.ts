@@ -1,10 +1,8 @@
 /**
- * Lists the invocations (promises, callbacks and observables) that an entity waits for, so that an
- * operator can inspect them. The list is read from the stored snapshot of the entity's machine, so
- * none of the entity's code runs.
+ * Lists the invocations that an entity waits for, so that an operator can inspect them. The list is
+ * read from the stored snapshot of the entity's machine, so none of the entity's code runs.
  *
- * The snapshot is a tree of child actors. A child that stands for an invocation has a `run`: the id
- * that the invocation keeps through all its attempts.
+ * The snapshot is a tree of child actors. A child that stands for an invocation has a `run`.
  */
 import type { AwaitedPromise } from '../../../../protocol/entities/history.ts'
 import { defined } from '../../../../src/base/defined.ts'

@@ -1,12 +1,6 @@
 /**
  * What an operator learns about one entity. `inspect` answers the request `INSPECT`, and
- * `troublesOf` finds what belongs in the list of stuck entities. Both read the entity's record,
- * which is the stored variable with its snapshot, timers and deferred messages.
- *
- * An invocation is a promise, callback or observable of a machine. A misfit is a stored message
- * that this version of the code cannot take. An entity has a `problem` if its record is unreadable,
- * or if it is set aside, which means that it gets no turns because its code has hung or ended a
- * node.
+ * `troublesOf` finds what belongs in the list of stuck entities. Both read the entity's record.
  */
 
 import type { AwaitedPromise } from '../../../../protocol/entities/history.ts'

@@ -1,11 +1,10 @@
 /**
  * Answers the requests of the web UI and of `meseta entity get`: the page of a type, the page of
- * one entity, the list of given-up messages, and the search for sent messages (sent.ts). A
- * *given-up message* is one that was not handled, and is kept for an operator.
+ * one entity, the list of given-up messages, and the search for sent messages (sent.ts).
  *
- * The *host*, the actor that runs the entities of one node, answers. Any host of the type will do:
- * the host asks the entities as an ordinary caller does, so the entities may be on other nodes.
- * Lists and texts are cut, so that a large entity still gives a small answer.
+ * Any host of the type can answer. It asks the entities as an ordinary caller does, so the entities
+ * may be on other nodes. Lists and texts are cut, so that a large entity still gives a small
+ * answer.
  */
 
 import { toJson } from '../../../../protocol/encoding/json.ts'

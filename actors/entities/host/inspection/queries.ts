@@ -3,10 +3,9 @@
  * history of one entity. Any node that hosts the type can answer, because a query reads only the
  * replicated state, and starts no entity.
  *
- * An entity's *record* is the variable that holds its state and its history. A machine with the
- * option `index: true` also has an *index*: for each state that an entity is in, a variable whose
- * name ends in `TIME/ID`, where TIME says since when. Listing by state and counting read only the
- * index.
+ * A machine with the option `index: true` also has an *index*: for each state that an entity is in,
+ * a variable whose name ends in `TIME/ID`, where TIME says since when. Listing by state and
+ * counting read only the index.
  */
 
 import {

@@ -3,13 +3,12 @@
  * sender stores nothing about its messages, so that sending stays cheap. The search therefore looks
  * in the three places where a message can be, in the order in which a message passes them
  * (store/stored-messages.ts):
- * - the *mailboxes*: variables of the replicated state, in which new messages wait;
- * - the *record*, or stored value, of the receiver, if the message is deferred or has failed;
- * - the *given-up messages*, which are kept for an operator.
+ * - the mailboxes, in which new messages wait;
+ * - the receiver's record, if the message is deferred or has failed;
+ * - the given-up messages, which are kept for an operator.
  *
- * Reading all records would take too long. So each *host*, the actor that runs the entities of a
- * node, names its *holders*: the entities whose records may hold messages. Of 1,000,000 entities
- * with 30 holders, the search reads 30 records.
+ * Reading all records would take too long. So each host names its *holders*: the entities whose
+ * records may hold messages. Of 1,000,000 entities with 30 holders, the search reads 30 records.
  *
  * A *gap* is a sentence that tells the user why the result may be incomplete.
  */

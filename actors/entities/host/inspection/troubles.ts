@@ -1,11 +1,10 @@
 /**
  * Keeps track of what is stuck among the entities of this node, for `meseta entity stuck`, which
  * lists it, and for `meseta status`, which counts it.
- * - A *trouble* is found in an entity's *record*, its stored value: the record is unreadable, or a
- *   timer, message or promise is failing.
- * - An entity is *set aside* if its code has hung or ended a node. It gets no turns (crashes.ts).
- * - *Mail*, the stored messages from other entities, is stuck if it is *held*, which means that it
- *   was tried and must wait, or if it has waited for a minute (mailbox.ts).
+ * - A *trouble* is found in an entity's record: the record is unreadable, or a timer, message or
+ *   promise is failing.
+ * - An entity that is set aside gets no turns (crashes.ts).
+ * - Mail is stuck if it is held, or if it has waited for a minute (mailbox.ts).
  *
  * This file also remembers the *holders*: the entities whose records hold deferred or failing
  * messages. All of this is only in memory. After a restart, record-sweep.ts finds it again.

@@ -2,10 +2,9 @@
  * When failed work of an entity is tried again, and how the entity's record keeps the failures of
  * invocations.
  *
- * An invocation is a promise, callback or observable of a machine. Its run is the id that the
- * invocation keeps through all attempts. `record.running` lists the runs, and `record.failing` has
- * the last failure of each run that has failed. After a failure, a run either pauses until
- * `again_ms`, or is given up, and then waits for an operator to retry it.
+ * `record.running` lists the runs, and `record.failing` has the last failure of each run that has
+ * failed. After a failure, a run either pauses until `again_ms`, or is given up, and then waits for
+ * an operator to retry it.
  */
 import type { Random } from '../../../../src/runtime/index.ts'
 import type { EntityRecord, FailingRun } from '../../store/record.ts'

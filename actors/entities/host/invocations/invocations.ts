@@ -2,17 +2,15 @@
  * Runs the invocations of one entity: the promises, jobs, callbacks and observables of its machine.
  *
  * An invocation starts only once the state that invokes it is stored. Otherwise a node could charge
- * a card and die, and no record would show the charge. So during a turn (one run of the entity's
- * code), a stand-in takes the place of the invocation, and only notes commands: start, stop, or
- * take this event. After the commit, `follow` applies those commands to the real actors.
+ * a card and die, and no record would show the charge. So during a turn, a stand-in takes the place
+ * of the invocation, and only notes commands: start, stop, or take this event. After the commit,
+ * `follow` applies those commands to the real actors.
  *
  * - A run is the id that an invocation keeps through all its attempts, on any node. The entity's
  *   record lists the runs in `running`. Parameters named `key` are such ids.
  * - A pause is the wait between a failed attempt and the next: up to 1 s after the first failure,
  *   up to 2 s after the second, and at most 5 minutes (attempts.ts).
- * - A slot is the right to run under a limit that entities share, and a ticket is the stored
- *   variable with which a run waits for a slot. With a `runningMax` of 10, an 11th run waits with
- *   its ticket until one of the 10 has ended.
+ * - A run under a shared limit waits with a ticket for a slot (slots.ts).
  * - The attempt of a job (../../jobs/attempt.ts) has no real actor. Aborting it here leaves the job
  *   running, so that the entity can move or leave memory. Only a commit stops a job.
  */

@@ -1,10 +1,9 @@
 /**
  * Enforces the limits `runningMax` and `attemptsPerSecondMax` among all entities of one node.
  *
- * An *invocation* is a promise or callback that an entity's machine starts. The invocations that
- * share a limit form a *pool*, and a *slot* is the right to run one of them. An invocation waits
- * for a slot with a *ticket*: a variable whose name says which pool and entity it is for, and when
- * it is ready, and sorts in the order of the queue (store/queue.ts).
+ * The invocations that share a limit form a *pool*, and a *slot* is the right to run one of them.
+ * An invocation waits for a slot with a *ticket*: a variable whose name says which pool and entity
+ * it is for, and when it is ready, and sorts in the order of the queue (store/queue.ts).
  *
  * This file keeps only the tickets, so a waiting entity need not be in memory. For example, with
  * `runningMax: 10` and 5,000 orders that want to charge a card, 10 tickets hold slots and 4,990

@@ -1,9 +1,5 @@
 /**
- * The turns of an entity that have no caller. An entity is an actor whose state is stored in its
- * *record*. Records and mail are *variables*: named values in the replicated state, the service's
- * key-value store. A `change` collects the writes that are then committed together.
- *
- * A turn is one run of the entity's code, here for:
+ * The turns of an entity that have no caller. They are for:
  * - mail: a message from another entity, which waits in the receiver's mailbox, outside its record;
  * - a timer, which waits in the record. A reminder is a timer that carries a message;
  * - a deferred message, which waits in the record until the machine enters a state that takes it.

@@ -1,14 +1,12 @@
 /**
  * Finds the mail for the entities of this node, and hands the mail to those entities.
  *
- * *Mail* is the messages from one entity to another that wait in the replicated state, each in a
- * variable of its own. No caller tells the receiver of its mail, so the *host*, the actor that runs
- * this node's entities, looks for it. A *sweep* lists the names of all mail in pages
- * (sweeps.ts). The names are sorted by receiver, and for one receiver by the time of sending.
+ * No caller tells the receiver of its mail, so the host looks for it. A sweep lists the names of
+ * all mail in pages (sweeps.ts). The names are sorted by receiver, and for one receiver by the time
+ * of sending.
  *
  * For each page, this file groups the names by receiver, asks the receiver's `Mailbox` which
- * messages to try now, reads those messages, and delivers them. A *held* message is one that was
- * tried and must stay in its variable for now (mailbox.ts).
+ * messages to try now, reads those messages, and delivers them.
  */
 import { FetchVariables, ListVariables } from '../../../../protocol/state/index.ts'
 import { mebibyte } from '../../../../src/base/bytes.ts'

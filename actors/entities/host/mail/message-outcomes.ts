@@ -1,14 +1,11 @@
 /**
  * Decides what becomes of the stored messages that an entity does not take.
  *
- * A *stored message* is a message from one entity to another. It may wait in the receiver's
- * *record*, the receiver's stored value, because it is deferred or has failed. No such message may
- * vanish silently, so each gets an *outcome* when it leaves (store/stored-messages.ts):
- * - *taken*: a turn, which is one run of the entity's code, has handled the message;
+ * A stored message may wait in the receiver's record because it is deferred or has failed. No such
+ * message may vanish silently, so each gets an *outcome* when it leaves (store/stored-messages.ts):
+ * - *taken*: a turn has handled the message;
  * - *given up*: the message is kept for an operator, who can retry or discard it;
  * - *discarded*: the message is deleted, here always because somebody has asked for that.
- *
- * A `Change` collects what the entity's next commit writes.
  */
 import type { EntityAddress } from '../../../../protocol/entities/index.ts'
 import type { Hosted, Turn, TurnEnvironment } from '../../define/turn.ts'

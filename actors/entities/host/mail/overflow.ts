@@ -1,15 +1,14 @@
 /**
  * Discards the oldest given-up messages that are not kept, when the replicated state is nearly full.
  *
- * A *given-up message* is a message that its receiver did not handle, and that is kept for an
- * operator to retry or discard. The *room* of the replicated state is its limits on variables and
- * on bytes. By default, a message to a live entity is *kept*: it counts like live data, so a full
- * state refuses new work. Late mail, to finished or removed entities, must not crowd out live ones.
- * With a limit of 100,000 variables, the oldest of it is discarded beyond 90,000.
+ * The *room* of the replicated state is its limits on variables and on bytes. By default, a message
+ * to a live entity is *kept*: it counts like live data, so a full state refuses new work. Late
+ * mail, to finished or removed entities, must not crowd out live ones. With a limit of 100,000
+ * variables, the oldest of it is discarded beyond 90,000.
  *
- * A *tally* is a variable whose name says how many messages of one type were discarded, and why.
- * Any node may discard. Its commit writes the tally and expects the messages to be still there, so
- * if two nodes choose the same messages, one commit fails and no message is counted twice.
+ * Any node may discard. Its commit writes the tally (store/given-up.ts) and expects the messages to
+ * be still there, so if two nodes choose the same messages, one commit fails and no message is
+ * counted twice.
  */
 import {
   CommitVariables,

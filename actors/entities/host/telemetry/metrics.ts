@@ -1,11 +1,10 @@
 /**
  * Measures the entities of one node for the metrics (protocol/work/entity-metrics.ts): the turns of
- * each type, and the messages that wait. The *host* is the actor that runs a node's entities, and a
- * *label* is the name of a type, such as `order`.
+ * each type, and the messages that wait.
  *
  * The numbers of all hosts are added up, so each message must be counted by exactly one host:
- * - A deferred or failed message waits in its receiver's *record*, the entity's stored value. The
- *   host of that entity counts the message.
+ * - A deferred or failed message waits in its receiver's record. The host of that entity counts the
+ *   message.
  * - Other messages wait in *mailboxes*, which are variables of the replicated state. One host
  *   counts all mailboxes of a type: the host that would have the entity with the id `*`.
  *

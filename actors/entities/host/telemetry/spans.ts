@@ -1,10 +1,9 @@
 /**
- * Makes the tracing spans for the entities of a node that has the option `tracing`. The *host*, the
- * actor that runs those entities, is not traced itself. So its background work and its requests to
- * the replicated state make no spans. Reference: docs/reference/tracing.md.
+ * Makes the tracing spans for the entities of a node that has the option `tracing`. The host is not
+ * traced itself. So its background work and its requests to the replicated state make no spans.
+ * Reference: docs/reference/tracing.md.
  *
- * A *turn* is one run of an entity's code, and a *commit* stores the results of one or more turns.
- * A *context* identifies a span, so that other spans can be its children or link to it. For
+ * A trace context identifies a span, so that other spans can be its children or link to it. For
  * example, a request `PAY` to `order/42` that starts a promise and sends `SHIP` to `parcel/7` makes
  * these spans:
  * - the request, from its arrival to its answer;

@@ -1,7 +1,6 @@
 /**
- * Observes the *turns* of a node, which are the single runs of its entities' code. Every turn is
- * counted for the metrics, and gets a span if the node has the option `tracing`. Observing never
- * changes the outcome of a turn.
+ * Observes the turns of a node. Every turn is counted for the metrics, and gets a span if the node
+ * has the option `tracing`. Observing never changes the outcome of a turn.
  *
  * `observe` wraps a piece of work. While the work runs, the entity reports how its turn has ended,
  * by calling `finishing` or `failed`. Turns are synchronous, so one set of fields serves all

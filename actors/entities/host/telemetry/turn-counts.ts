@@ -1,6 +1,6 @@
 /**
- * Counts the turns on one node since the node started, for the metrics. A *turn* is one run of an
- * entity's code. The counts are kept by *label*, the name of the entity's type.
+ * Counts the turns on one node since the node started, for the metrics. The counts are kept by
+ * label.
  */
 import { TURN_BUCKETS_MS, type TypeMetrics } from '../../../../protocol/work/entity-metrics.ts'
 

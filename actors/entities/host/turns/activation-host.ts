@@ -1,11 +1,6 @@
 /**
- * What an activation needs of its host. The host (host.ts) is the actor that runs the entities of
- * one node. An activation (activation.ts) is one entity on that node, from its load until it is
- * dropped. The host imports the activations, so an activation knows the host only through this
- * interface.
- *
- * Mail is the messages between entities that wait in the replicated state, which is the store that
- * holds all entities. A record is the variable in that store that holds one entity.
+ * What an activation needs of its host. The host imports the activations, so an activation knows
+ * the host only through this interface.
  */
 import type { EntityAddress } from '../../../../protocol/entities/index.ts'
 import type { Pid } from '../../../../src/runtime/index.ts'

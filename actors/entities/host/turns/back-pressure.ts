@@ -1,9 +1,8 @@
 /**
  * Bounds the answers that a host has made and their callers have not received yet, wherever those
  * answers wait: for a commit, in a socket or in the broker. Without a bound, small requests for
- * large answers could fill the memory of the node or of the broker. Beyond the bound, the host (the
- * actor that runs the entities of a node) turns requests away, and their callers send the requests
- * again.
+ * large answers could fill the memory of the node or of the broker. Beyond the bound, the host
+ * turns requests away, and their callers send the requests again.
  *
  * Messages between two actors keep their order. So a caller that answers a ping has received all
  * earlier answers. The bytes of an answer thus pass three steps: `reserve` counts them, `release`

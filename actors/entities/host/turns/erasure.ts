@@ -8,10 +8,6 @@
  * one commit has room for about 1,000 variables, so 2,500 messages need at least 3. The removal
  * itself comes last. So if the node dies halfway, the repeated request finds what is left, and goes
  * on.
- *
- * A *turn* is one run of the entity's code, and its *snapshot* is the stored state of its machine.
- * An *invocation* is a promise or callback that the machine has started. A *variable* is a named
- * value in the store, and a *folder* is a common prefix of names.
  */
 import type { Context, Pid } from '../../../../src/runtime/index.ts'
 import type { Change } from '../../store/change.ts'
@@ -29,7 +25,7 @@ const NO_EVENT = new Uint8Array()
 
 interface ErasureHost {
   readonly cx: Context
-  /** The actor of the replicated state, which is the store that holds all entities. */
+  /** The actor of the replicated state. */
   readonly state: Pid
 }
 

@@ -1,6 +1,6 @@
 /**
- * Decides whether an entity must be stored although its first turn has changed nothing. A turn is
- * one run of an entity's code, and a question is a message that leaves the snapshot as it is.
+ * Decides whether an entity must be stored although its first turn has changed nothing. A question
+ * is a message that leaves the snapshot as it is.
  *
  * A question to an id that does not exist creates the entity only for that turn, and stores
  * nothing. Otherwise any caller could fill the replicated state by asking for made-up ids. That is

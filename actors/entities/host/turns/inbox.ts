@@ -1,8 +1,6 @@
 /**
- * The work that waits for the turns of one entity, in the order of its arrival. An item is a
- * request of a caller, mail from another entity, or an event of an invocation, such as the result
- * of a promise. Each kind of item has a lane in the host's queue of turns (turn-queue.ts), and the
- * lanes get time in rotation.
+ * The work that waits for the turns of one entity, in the order of its arrival. Each kind of item
+ * has a lane in the host's queue of turns (turn-queue.ts), and the lanes get time in rotation.
  *
  * On a node that is behind, which means that work has to wait for time, the order changes in two
  * ways:

@@ -1,7 +1,7 @@
 /**
- * Turns a stored *record*, the value that holds an entity's state and timers, into an *instance*,
- * the entity in memory. Opening fits the record to this node's code: it runs the type's `migrate`
- * if the record has an older version, and lets the type adapt the timers and invocations.
+ * Turns a stored record into an instance. Opening fits the record to this node's code: it runs the
+ * type's `migrate` if the record has an older version, and lets the type adapt the timers and
+ * invocations.
  *
  * Opening stores nothing. An entity that cannot be opened still gets an instance, whose `problem`
  * says why the entity takes no messages.
@@ -25,7 +25,7 @@ import { Instance } from './instance.ts'
  */
 const MIGRATION_SLACK = 1.5
 
-/** What opening needs of the host, the actor that runs the entities of this node. */
+/** What opening needs of the host. */
 export interface Opener extends TurnEnvironment {
   readonly crashes: Crashes
   readonly troubles: Troubles

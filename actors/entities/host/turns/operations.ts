@@ -1,5 +1,5 @@
 /**
- * The requests that every entity takes besides its own messages. They run in a *turn* like any
+ * The requests that every entity takes besides its own messages. They run in a turn like any
  * message, but without the entity's code. The turn has a copy of the entity's timers and deferred
  * messages. A message that has failed waits among the timers for its next attempt.
  * - `REMOVE` deletes the entity, and answers whether the entity existed. The messages that waited

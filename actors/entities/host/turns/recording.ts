@@ -1,12 +1,10 @@
 /**
- * Writes two things into an entity's *record*, its stored value, after each *turn*, which is one
- * run of the entity's code:
+ * Writes two things into an entity's record after each turn:
  * - `since_ms`, the time since which the entity is in its present state;
  * - the *history*, a list of the entity's last turns and failures, if the type has the option
  *   `history`. `historyMax` is the number of entries to keep, and 0 without the option.
  *
- * A `Change` collects what the entity's next commit writes, so an entry is stored atomically with
- * the turn that it describes.
+ * An entry is stored atomically with the turn that it describes.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { crc32 } from 'node:zlib'

@@ -2,10 +2,8 @@
  * Tracks the unanswered requests of one entity on this node, and answers or refuses each exactly
  * once.
  *
- * A caller repeats a request until it gets an answer, and each try is an *attempt*. A request gets
- * a *turn*, one run of the entity's code. Its answer is an *effect*: it leaves only after the
- * commit that stores the turn. A request without an answer is *parked* here, for one of two
- * reasons:
+ * An answer leaves only after the commit that stores the request's turn. A request without an
+ * answer is *parked* here, for one of two reasons:
  * - It is *deferred*: the machine's present state does not take it, so it has had no effect yet.
  * - It is *held*: the entity has taken it, and will answer in a later turn.
  *

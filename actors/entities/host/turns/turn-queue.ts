@@ -1,6 +1,5 @@
 /**
- * Decides when the code of entities runs. One run of an entity's code is a *turn*, and the *host*
- * is the actor that runs all entities of a node.
+ * Decides when the code of entities runs.
  *
  * Turns get a *slice* of 10 ms. Then the host *rests*, and the node serves all else that waits: its
  * replica of the replicated state, its callers' questions, and the replies to its commits. So 5,000

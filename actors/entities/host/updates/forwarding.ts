@@ -1,12 +1,11 @@
 /**
- * Passes on the requests that reach a node on trial. A node is on trial (trial.ts) from its start
- * by an update until it passes its health check. If the update is reverted, the former code must
- * still read every entity, so a node on trial writes as few entities as it can.
+ * Passes on the requests that reach a node on trial (trial.ts). If its update is reverted, the
+ * former code must still read every entity, so a node on trial writes as few entities as it can.
  *
- * Each request therefore goes on to a healthy node, which is one that is not on trial, and the node
- * on trial takes the request only if the healthy node cannot. Example: node 3 is on trial with
- * version 2, which adds the message `REFUND`. Node 3 forwards `PAY` to node 1, and hands the answer
- * back. Node 3 also forwards `REFUND`, but node 1 does not know that message, so node 3 runs it.
+ * Each request therefore goes on to a healthy node, and the node on trial takes the request only if
+ * the healthy node cannot. Example: node 3 is on trial with version 2, which adds the message
+ * `REFUND`. Node 3 forwards `PAY` to node 1, and hands the answer back. Node 3 also forwards
+ * `REFUND`, but node 1 does not know that message, so node 3 runs it.
  *
  * So it does not matter why a caller has chosen the node on trial. For example, a caller may take
  * it for the node's former process.
@@ -27,7 +26,7 @@ import { nameOf } from '../../store/record.ts'
 import { type AnswerBudget, turnedAway } from '../turns/back-pressure.ts'
 import { type Request, sizeOfRequest } from '../turns/requests.ts'
 
-/** What forwarding needs of the host, which is the actor that runs the entities of this node. */
+/** What forwarding needs of the host. */
 export interface Forwarder {
   readonly cx: Context
   readonly types: ReadonlyMap<string, Hosted>

@@ -4,9 +4,9 @@
  * update shortens that state's `after` from 30 days to 7. Without retiming, nothing would load the
  * order before day 30.
  *
- * The order's *record*, its stored value, gets the new timers in the field `planned`, beside the
- * old timers, and day 7 as its time to wake. The record's version and state stay as they are until
- * a timer fires, so the former code can still read the record after a revert.
+ * The order's record gets the new timers in the field `planned`, beside the old timers, and day 7
+ * as its time to wake. The record's version and state stay as they are until a timer fires, so the
+ * former code can still read the record after a revert.
  *
  * An *upgrade* installs a new release of Meseta, and an *update* deploys new code of the user.
  * Records of format 7 or lower were never retimed, and may miss the changes of many past updates. An

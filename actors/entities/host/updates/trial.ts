@@ -14,8 +14,7 @@
  * cannot serve (unserved.ts).
  *
  * Two nodes may then have the same entity in memory. That is safe, because each commit expects the
- * version of the *record*, the entity's stored value, that its node has read. Of two such commits,
- * the second fails.
+ * version of the record that its node has read. Of two such commits, the second fails.
  */
 import { resolve } from 'node:path'
 import type { EntityAddress } from '../../../../protocol/entities/index.ts'

@@ -1,16 +1,16 @@
 /**
  * The entities that a node on trial hosts because the healthy nodes cannot serve them (trial.ts).
  *
- * A node that an update has started is *on trial* until it passes its health check, and normally
- * leaves all entities to the *healthy* nodes, which may have the former code. But the health check
- * may wait for the timers, mail or promises of an entity that only the new code can run.
+ * A node on trial normally leaves all entities to the healthy nodes, which may have the former
+ * code. But the health check may wait for the timers, mail or promises of an entity that only the
+ * new code can run.
  *
  * An entity becomes a *suspect* when the node on trial writes the entity, or a message for it. If
  * the entity's healthy node then lists it as stuck, the entity is *unserved*, and the node on trial
  * hosts it. For example, the new code sends the new message `REFUND` to `order/42` at 0 s. At 1 s,
  * the healthy node lists that message as waiting, so the node on trial takes `order/42`.
  *
- * The node takes only entities of its later *share*: the entities that it will host once it is
+ * The node takes only entities of its later share: the entities that it will host once it is
  * healthy. So a health check that passes during the trial also passes afterwards.
  */
 import { type EntityAddress, ListStuck, type Stuck } from '../../../../protocol/entities/index.ts'

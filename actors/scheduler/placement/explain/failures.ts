@@ -1,14 +1,13 @@
 /**
- * Explains to users why the tasks of a *group*, a service or a run of a job, are still waiting.
- * Nothing here affects where a task is placed.
+ * Explains to users why the tasks of a group are still waiting. Nothing here affects where a task
+ * is placed.
  *
  * The explanations come from four sources:
  * - a trial (trial.ts) says for each agent why the next task does not fit;
- * - the queue's last `decision` has the *reservations*: room that is set aside for a group while
- *   running tasks free it;
+ * - the queue's last `decision` has the reservations;
  * - `keptRooms` has the room that the master keeps for the scheduler's tasks against other
  *   frameworks;
- * - the *survey* is the master's last answer about agents and quotas.
+ * - the survey has the agents and quotas.
  *
  * A cause that waiting will not cure comes before a lack of room. A task of 64 cpus in a cluster of
  * agents with 8 gets `FITS_NOWHERE`, and not a list of what each agent lacks.

@@ -4,8 +4,6 @@
  * - A *reservation* is made by the scheduler's queue, against the scheduler's own tasks.
  * - *Kept room* is set aside by the master, against other frameworks (kept-rooms.ts).
  *
- * A *group* is a service, or a run of a job. A *gang* (`together`) starts all its tasks at once.
- *
  * Example: a gang of 4 tasks has a reservation. Its reason is "is next, and holds free resources
  * until all 4 tasks fit". A job that is blocked by the reservation "waits behind" the gang.
  */

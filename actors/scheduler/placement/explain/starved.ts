@@ -1,8 +1,7 @@
 /**
- * Finds the *starved* drivers, so that the list of the queue can show them. A *driver* is a task
- * whose document has `headroom` (driver-admission.ts). It registers a framework of its own, which
- * starts the driver's *executors*. A driver is starved if its framework is active and wants offers,
- * but has no resources at all.
+ * Finds the *starved* drivers, so that the list of the queue can show them. A driver
+ * (driver-admission.ts) registers a framework of its own, which starts the driver's *executors*. A
+ * driver is starved if its framework is active and wants offers, but has no resources at all.
  *
  * Example: a Spark driver runs and wants 2 executors, but other work fills the cluster. The
  * driver's task looks healthy, and yet it makes no progress.

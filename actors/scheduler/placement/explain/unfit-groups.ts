@@ -2,12 +2,10 @@
  * Warns in a *plan*, the preview of an `apply`, that workloads which must share a host will not all
  * fit there, and says what would help.
  *
- * A *colocation* is a set of services and jobs that must run on one host, because they share named
- * storage or a `same_host` label. Messages call it a group. Its services and jobs are its
- * *members*.
+ * Such workloads are the members of a colocation (colocated-host.ts), which messages call a group.
  *
- * A workload's *record* is the name under which it is stored. An instance's *successor* is the task
- * that replaces it. A member's `homes` say on which agent each instance has its own storage.
+ * An instance's *successor* is the task that replaces it. A member's `homes` say on which agent
+ * each instance has its own storage.
  *
  * Example: two services of 3 cpus share a volume, and each agent has 4 cpus free. Each service fits
  * by itself, so no other check objects. The warning says that the group needs 6 cpus, and that 4

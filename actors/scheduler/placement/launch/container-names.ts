@@ -1,9 +1,6 @@
 /**
  * Works out the names that a task's container gets: its host name, its domain, extra lines for
  * /etc/hosts, and its DNS settings. All functions are pure.
- *
- * An *instance* is a main task together with its init tasks and sidecars. Its template describes
- * all of them.
  */
 import { hostNameOf } from '../../../../protocol/network/domains.ts'
 import type { ContainerInfo } from '../../../../protocol/v1/container.ts'

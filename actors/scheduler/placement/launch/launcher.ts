@@ -1,11 +1,7 @@
 /**
  * Launches the tasks that have been placed on offers. Each task is first written to the record of
- * its *workload* (its service or job), and the offer is accepted only after that write. So a new
- * leader of the scheduler knows every task that may be running.
- *
- * A *group* is the tasks of one service, or of one run of a job, and `members` has its task
- * records. A task's *index* is its number in the group. An *instance* is a main task with its init
- * tasks and sidecars. A *binding* records on which agent an instance has its volumes.
+ * its workload, and the offer is accepted only after that write. So a new leader of the scheduler
+ * knows every task that may be running.
  */
 
 import type { Offer, TaskInfo } from '../../../../protocol/v1/index.ts'

@@ -1,8 +1,7 @@
 /**
  * The types for tasks that have found an offer, and are about to be launched.
  *
- * An *instance* is a main task together with its init tasks and sidecars, which are its *parts*. An
- * instance with one init task and one sidecar is one `Launch`, and three `PlacedTask`s.
+ * An instance with one init task and one sidecar is one `Launch`, and three `PlacedTask`s.
  */
 import type { ContainerPolicy } from '../../../../protocol/v1/network-policy.ts'
 import type { TaskDocument, Template } from '../../../../src/workloads/spec.ts'

@@ -1,6 +1,6 @@
 /**
- * Builds the operation that launches one *instance*: a main task with its *parts*, the init tasks
- * and sidecars. An instance without parts is a plain LAUNCH. An instance with parts is a
+ * Builds the operation that launches one instance: a main task with its parts, which are the init
+ * tasks and sidecars. An instance without parts is a plain LAUNCH. An instance with parts is a
  * LAUNCH_GROUP, a task group of Mesos with an executor of its own. The scheduler records only the
  * main task, which stands for the whole task group (actors/executor/group-order.ts).
  */

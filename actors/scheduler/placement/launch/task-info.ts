@@ -2,10 +2,8 @@
  * Translates a placed task into the `TaskInfo` that the master and the agent understand: its
  * command, variables, container, health check and ports.
  *
- * An *instance* is a main task with its *parts*, the init tasks and sidecars. `template` describes
- * the whole instance, and `task` the one task at hand. `part` is the name of that task, and is
- * absent for the main task. A *group* is the service, or the run of a job, that the instance
- * belongs to.
+ * `template` describes the whole instance, and `task` the one task at hand. `part` is the name of
+ * that task, and is absent for the main task.
  */
 
 import type { TaskInfo } from '../../../../protocol/v1/index.ts'

@@ -5,13 +5,12 @@
  *
  * The decision goes through the waiting work in order, and changes an account in three ways:
  * - a task starts, and `take` subtracts its size;
- * - a task *claims* free room until its offer arrives, and `take` subtracts its size too;
- * - work without room makes a *reservation*, which adds a `ReservedRoom` and subtracts nothing. Or it
+ * - a task claims free room until its offer arrives, and `take` subtracts its size too;
+ * - work without room makes a reservation, which adds a `ReservedRoom` and subtracts nothing. Or it
  *   preempts, and *holds* what the ending tasks free (preemptions.ts).
  *
  * *Exclusive* room is room that only one role and its subroles can use, such as resources that
- * Mesos has reserved for the role. A `Want` is the next task of some waiting work, or its whole
- * gang.
+ * Mesos has reserved for the role.
  */
 import { countRanges, inRanges } from '../../../../src/resources/index.ts'
 import {

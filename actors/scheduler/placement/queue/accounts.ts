@@ -1,16 +1,13 @@
 /**
- * All accounts of one decision of the queue. An *account* tracks the free resources of one agent,
- * of the limit of one top-level role, or of the cluster less the unused guarantees (account.ts).
- * The last two are the *quotas*.
+ * All accounts of one decision of the queue. The accounts of a role's limit and of the cluster are
+ * the *quotas* (account.ts).
  *
- * Each task that starts, or that *claims* free room until its offer arrives, is subtracted from its
- * accounts. Each *reservation*, which waits for running tasks to end, sets a part aside. So the
- * accounts say what the work earlier in the queue leaves to a `Want`: the next task of some waiting
- * work, or its whole gang.
+ * Each task that starts, or that claims room, is subtracted from its accounts. Each reservation
+ * sets a part aside. So the accounts say what the work earlier in the queue leaves to a want.
  *
- * An account begins with the *capacity*, what other frameworks leave, less the *books*, what the
- * scheduler's own tasks use. An account is opened on first use, because most decisions touch few of
- * a large cluster's agents.
+ * An account begins with what other frameworks leave (the capacity), less what the scheduler's own
+ * tasks use (the books). An account is opened on first use, because most decisions touch few of a
+ * large cluster's agents.
  */
 import {
   AMOUNT_NAMES,

@@ -11,9 +11,6 @@
  * The scheduler's view of what is free can be wrong, for example about room that the master keeps
  * for another framework. So a claim *lapses* if no task of its kind starts within 3 s, and tasks of
  * that kind then pause before they claim again.
- *
- * A `Want` is the next task of some waiting work, or its whole gang. An `Account` has what is free
- * on one agent or in one quota. The *books* are the sums of the scheduler's running tasks.
  */
 import { backoff } from '../../../../src/base/time.ts'
 import {

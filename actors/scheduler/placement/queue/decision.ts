@@ -1,10 +1,8 @@
 /**
- * Decides which waiting work starts next. A *waiter* is a service, or a run of a job, that wants
- * tasks. Its *want* is its next task, or its whole gang. One decision goes through the waiters in
- * the order of the queue (order.ts). In its *turn*, a waiter does the first of these that is
- * possible:
+ * Decides which waiting work starts next. One decision goes through the waiters in the order of the
+ * queue (order.ts). In its *turn*, a waiter does the first of these that is possible:
  * 1. The waiter takes an offer for its role, as far as the waiters before it have left room.
- * 2. The waiter *claims* room that is free but not offered to its role, until the offer arrives
+ * 2. The waiter claims room that is free but not offered to its role, until the offer arrives
  *    (claims.ts).
  * 3. The waiter *preempts* a lower class of its role, if it has waited long enough
  *    (preemptions.ts).

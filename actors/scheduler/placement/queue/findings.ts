@@ -1,7 +1,6 @@
 /**
- * Looks up what a decision of the queue says about one waiter, a service or a run of a job that
- * wants tasks. The waiter is identified by its `Wait`, which stays the same object from one
- * decision to the next.
+ * Looks up what a decision of the queue says about one waiter. The waiter is identified by its
+ * `Wait`, which stays the same object from one decision to the next.
  */
 import type { Wait } from '../waiter.ts'
 import type { Decision, Reservation } from './model.ts'

@@ -1,12 +1,9 @@
 /**
- * Forecasts when running tasks will have freed enough room for one *waiter*, a service or a run of
- * a job that has no room now. reservations.ts uses the forecast to choose agents, and to tell by
- * when the waiter starts.
+ * Forecasts when running tasks will have freed enough room for one waiter that has no room now.
+ * reservations.ts uses the forecast to choose agents, and to tell by when the waiter starts.
  *
- * An `Account` has the free resources of one agent, of a role's limit, or of the cluster less the
- * unused guarantees. The last two are *quotas*. The *awaited* tasks of an account are the tasks
- * whose end the waiter may wait for (`Awaits` in model.ts). A *later* task has started after the
- * waiter began to wait.
+ * The *awaited* tasks of an account are the tasks whose end the waiter may wait for (`Awaits` in
+ * model.ts). A *later* task has started after the waiter began to wait.
  *
  * Each awaited task has two times. `endMs` comes from its time limit and is certain, so promises
  * rest on it. `likelyMs` is an estimate, and only orders the choices.

@@ -1,15 +1,6 @@
 /**
  * The input and the result of one decision of the queue (decision.ts).
  *
- * - A *waiter* is a service, or a run of a job, that wants tasks. A *gang* is a run whose tasks
- *   must all start at once.
- * - A *claim* books room that is free now, until the offer for the waiter's role arrives.
- * - A *reservation* sets room aside that running tasks have yet to free. It exists only in the
- *   scheduler, and is not a reservation of Mesos.
- * - To *pass* a waiter is to start a task although that waiter is ahead in the queue.
- * - The *books* are the sums of the scheduler's tasks, and a *survey* is the master's last answer
- *   about agents and quotas.
- *
  * Each decision makes all claims and reservations anew. Only `entries`, `attempts`, `preemptions` and
  * `prospects` carry over to the next decision.
  */

@@ -1,7 +1,7 @@
 /**
- * The order of the queue. The *waiters*, which are the services and runs of jobs that want tasks,
- * are sorted by their shares of the cluster (shares.ts). The exception is a *reserver*: a waiter
- * that has reserved room, and waits for running tasks to free that room.
+ * The order of the queue. The waiters are sorted by their shares of the cluster (shares.ts). The
+ * exception is a *reserver*: a waiter that has reserved room, and waits for running tasks to free
+ * that room.
  */
 import type { Wait, Waiter } from '../waiter.ts'
 import type { QueueEntry } from './model.ts'

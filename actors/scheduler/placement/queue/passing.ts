@@ -2,10 +2,7 @@
  * The rules for who may *pass* a reservation, which means to use the reserved room first.
  * `docs/reference/queue.md` has the same rules as a table.
  *
- * A *waiter* is a service (`isLasting`) or a run of a job that wants tasks. A *reserver* is a
- * waiter for which room is set aside while running tasks free it. `rank` is the class: 0 for
- * "spare", 1 for "normal" and 2 for "preferred". An *older job* ran before the reserver began to
- * wait, and has no further tasks to start.
+ * An *older job* ran before the reserver began to wait, and has no further tasks to start.
  */
 import { topRoleOf } from '../../core/roles.ts'
 import type { Waiter } from '../waiter.ts'

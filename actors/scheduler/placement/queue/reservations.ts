@@ -1,23 +1,18 @@
 /**
- * Makes the reservations of one decision of the queue. A *waiter* is a service (`isLasting`) or a
- * run of a job that wants tasks, and its `Want` is its next task or its whole gang. A waiter
- * without room may *reserve*: it picks the agents on which the end of this scheduler's jobs will
- * free room soonest, and work behind it must leave that room alone. Otherwise small tasks would
- * take each cpu that comes free, and a large task would never start.
+ * Makes the reservations of one decision of the queue. A waiter without room may *reserve*: it
+ * picks the agents on which the end of this scheduler's jobs will free room soonest, and work
+ * behind it must leave that room alone. Otherwise small tasks would take each cpu that comes free,
+ * and a large task would never start.
  *
  * Reserved room idles, so only few waiters may reserve, and most may wait only for tasks that are
  * likely to end (`#mayAwait`). Each decision makes the reservations anew, from the `ReservingState`
  * that the previous decision has left.
  *
- * - An `Account` has the free resources of one agent or of one quota.
- * - A *gang* is a job whose tasks must start together. The tasks of an *array* start one by one.
- * - *Exclusive* room is room that only one role may use.
  * - A job *backfills* if it uses reserved room because its time limit ends before the reserver
  *   starts.
  * - A reservation is *bounded* if the time limits of the awaited tasks guarantee a latest start.
  * - The *time-out* is the masters' `--nomination-timeout-ms`, by default a day.
  * - A waiter has been *passed* once a job behind it has started a task.
- * - A *later* task has started after the waiter began to wait.
  * - The *first job* is the first job in the queue that has no room, but would fit if all jobs
  *   ended.
  */

@@ -1,11 +1,9 @@
 /**
- * Sorts the *waiters*, the services and runs of jobs that want tasks, by fair share. A *share* is
- * the largest fraction that somebody uses of any resource, as in Dominant Resource Fairness (DRF).
- * With 10 of 100 cpus and 2 of 4 GPUs, the share is 0.5.
+ * Sorts the waiters by fair share. A *share* is the largest fraction that somebody uses of any
+ * resource, as in Dominant Resource Fairness (DRF). With 10 of 100 cpus and 2 of 4 GPUs, the share
+ * is 0.5.
  *
- * A *workload* is a service or a run of a job. A *decision* is one pass over the waiters that
- * starts tasks. In it, a waiter may also *claim* room: book free room for which no offer has
- * arrived yet. A waiter is *served* when it starts a task, or claims room in the current decision.
+ * A waiter is *served* when it starts a task, or claims room in the current decision.
  *
  * The role with the smallest share for its weight goes first. Within a role, the first difference
  * decides:

@@ -1,9 +1,7 @@
 /**
- * Chooses the agents for the tasks of a claim (free room) or a reservation (room that running tasks
- * will free). A `Host` is an agent as the queue sees it, and a *slot* is room for one task there. A
- * `Want` is the next task of some waiting work, or its whole *gang*: tasks that must start
- * together. An *attribute* is a label of an agent, such as its rack. `placesOf` gives an agent's
- * values of attributes, whereas `places` is a number of tasks for each host.
+ * Chooses the agents for the tasks of a claim or a reservation. A `Host` is an agent as the queue
+ * sees it, and a *slot* is room for one task there. `placesOf` gives an agent's values of
+ * attributes, whereas `places` is a number of tasks for each host.
  */
 import { placesOf } from '../../../../src/workloads/fit/attributes.ts'
 import { wantedPorts } from '../../../../src/workloads/network.ts'
