@@ -43,7 +43,7 @@ function Cluster() {
     <>
       <PageFrame location={location} live={live} find={find}>
         {view ? (
-          <div data-address={live.viewOf}>
+          <div data-address={live.viewOf} data-page={view.page}>
             <Page view={view} location={location} frame={live.frame} />
           </div>
         ) : (

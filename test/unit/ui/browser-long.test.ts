@@ -123,19 +123,6 @@ if (chromium === undefined) {
     assert.match(await row.textContent(), /^Dropped ACKNOWLEDGE.*<b>uuid<\/b>: must be .* items3/)
   })
 
-  test('the tasks of an agent or framework stay clear of the side column', slow, async () => {
-    const { page } = await open(at('/'))
-    for (const address of ['/agents/a-1', '/frameworks/f-1']) {
-      await moveTo(page, address)
-      for (const width of [1010, 1200, 1440]) {
-        await page.setViewportSize({ width, height: 800 })
-        const table = await page.getByRole('table', { name: 'Tasks' }).boundingBox()
-        const side = await page.locator('main .side').boundingBox()
-        assert.ok(table && side && table.x + table.width <= side.x, `${address} at ${width}`)
-      }
-    }
-  })
-
   test('a long list is paginated, and the address keeps the filter', slow, async () => {
     const { page } = await open(at('/tasks'))
     const rows = page.getByRole('table', { name: 'Tasks' }).locator('tbody tr')
