@@ -42,10 +42,10 @@ export type Launch = Payload<typeof RunTasks>
 export type Refusal = Pick<TaskStatus, 'state' | 'reason' | 'message'>
 
 /**
- * Whether the launch is silently ignored, so that the master learns of it by reconciliation (rows
- * 2, 3).
+ * Why the agent ignores the launch without a status update, or undefined. The master then learns of
+ * it by reconciliation (rows 2, 3).
  */
-export function isSilent(state: AgentState, launch: Launch): string | undefined {
+export function reasonToIgnore(state: AgentState, launch: Launch): string | undefined {
   const framework = state.frameworks.get(launch.framework_info.id?.value ?? '')
   if (launch.framework_info.id === undefined) return 'the framework id is missing'
   if (state.stop === 'CLOSING') return 'the agent is stopping'

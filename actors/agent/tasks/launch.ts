@@ -30,7 +30,7 @@ import { linkVolumes, MissingVolume, requireVolumes } from '../resources/volumes
 import type { AgentState, AgentTask, Executor } from '../state.ts'
 import { deliver, hasWork, reportExited, startExecutor } from './executors.ts'
 import { shutDownExecutor } from './kill.ts'
-import { capacityRefusal, isSilent, type Launch, refusalOf } from './launch-checks.ts'
+import { capacityRefusal, type Launch, reasonToIgnore, refusalOf } from './launch-checks.ts'
 import { end } from './orders.ts'
 import { forFramework } from './outcomes.ts'
 import { awaitsIds, inOrder } from './reused-ids.ts'
@@ -48,13 +48,13 @@ export const launching: AgentHandlers = {
 }
 
 function runTasks(state: AgentState, launch: Launch, cx: Context): void {
-  const silence = isSilent(state, launch)
-  if (silence !== undefined) {
+  const reason = reasonToIgnore(state, launch)
+  if (reason !== undefined) {
     const tasks = launch.tasks.map(({ task_id }) => task_id.value)
-    cx.log('warn', `ignoring a launch: ${silence}`, { tasks })
+    cx.log('warn', `ignoring a launch: ${reason}`, { tasks })
     return
   }
-  const accepted = refuse(state, launch, cx)
+  const accepted = admitTasks(state, launch, cx)
   if (accepted.length === 0) return
   const taken = accepted.map(({ task_id }) => task_id.value)
   cx.log('debug', 'launches', { epoch: launch.epoch, tasks: taken })
@@ -82,10 +82,10 @@ function runTasks(state: AgentState, launch: Launch, cx: Context): void {
 }
 
 /**
- * Reports tasks that cannot be launched, and returns the others. A group is launched as a whole or
- * not at all.
+ * Returns the tasks that may be launched, and reports the others as refused. A group is launched as
+ * a whole or not at all.
  */
-function refuse(state: AgentState, launch: Launch, cx: Context): readonly TaskInfo[] {
+function admitTasks(state: AgentState, launch: Launch, cx: Context): readonly TaskInfo[] {
   const id = launch.framework_info.id?.value ?? ''
   const framework = state.frameworks.get(id)
   const full = capacityRefusal(state, launch)
