@@ -15,13 +15,13 @@ import { doubtAbout } from '../data/explain.ts'
 import { bindingOf, tasksOfHolders } from '../data/holders.ts'
 import { holdersOfTask } from '../data/mounts.ts'
 import type { DataState, Doubts } from '../data/state.ts'
-import { commandFor, type Data, type Holder, titleOf } from '../data/subjects.ts'
-import { volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
+import { type Data, type Holder, titleOf } from '../data/subjects.ts'
+import { volumesOn } from '../data/volumes/on-agents.ts'
 import { unrecordedOf } from '../data/volumes/unrecorded.ts'
 import type { RunningTask, Survey } from './survey.ts'
+import { doubtText, type VolumeDoubt } from './volume-doubts.ts'
 
 const RECORD = 'restored-volumes'
-const LISTED_MAX = 3
 
 interface VolumesRecord {
   /** A later backup has this record too, and its restore begins anew. */
@@ -119,19 +119,21 @@ export class RestoredVolumes implements Doubts {
     const note = (name: string, doubt: Reason | undefined) => {
       if (doubt !== undefined && !reasons.has(name)) reasons.set(name, doubt)
     }
+    const noteData = (name: string, holder: Holder, doubt: VolumeDoubt | undefined) =>
+      note(name, maybe('DATA_IN_DOUBT', doubt && doubtText(holder, doubt)))
     const ofDocument = maybe('AWAITS_DOCUMENT', doubtAbout(workload))
     for (const name of [workload.record, ...groups.map(({ name }) => name)]) note(name, ofDocument)
     for (const { name, template, pending, members } of ofDocument === undefined ? groups : []) {
       const holdersOf = ({ version, index }: PendingTask) =>
         holdersOfTask(workload.document.name, template(version), index)
       for (const holder of pending.flatMap(holdersOf)) {
-        note(name, maybe('DATA_IN_DOUBT', this.#doubtOf(holder)))
+        noteData(name, holder, this.#doubtOf(holder))
         if (!this.#awaitsSurvey(holder)) continue
         this.#wantedMs.getOrInsert(titleOf(holder), this.#state.cx.monotonic())
         this.#surveys.request()
       }
       for (const holder of workload.isLasting ? members.flatMap(holdersOf) : [])
-        note(name, maybe('DATA_IN_DOUBT', this.#rivalText(holder)))
+        noteData(name, holder, this.#rivalDoubt(holder))
     }
     if (reasons.size > 0) this.#reasons.set(workload.record, reasons)
     else this.#reasons.delete(workload.record)
@@ -139,13 +141,9 @@ export class RestoredVolumes implements Doubts {
 
   claimsOn(holder: Holder): RestoreClaim[] {
     if (this.#surveys.isAwaited()) return [{ by: 'survey', isOfAll: true }]
-    const text = this.#doubtOf(holder)
-    if (text !== undefined) return [{ by: 'doubt', text }]
+    const doubt = this.#doubtOf(holder)
+    if (doubt !== undefined) return [{ by: 'doubt', text: doubtText(holder, doubt) }]
     return this.#awaitsSurvey(holder) ? [{ by: 'survey', isOfAll: false }] : []
-  }
-
-  #doubtOf(holder: Holder): string | undefined {
-    return this.#rivalText(holder) ?? this.#absenceText(holder) ?? this.#writerText(holder)
   }
 
   explain(group: string): Reason | undefined {
@@ -177,37 +175,33 @@ export class RestoredVolumes implements Doubts {
     return !this.#isSettled(bindingOf(this.#state, holder)) && wantedMs >= this.#askedMs
   }
 
-  #rivalText(holder: Holder): string | undefined {
-    const rivals = this.#rivalsOf(holder).slice(0, LISTED_MAX)
+  #doubtOf(holder: Holder): VolumeDoubt | undefined {
+    return this.#rivalDoubt(holder) ?? this.#absenceDoubt(holder) ?? this.#writerDoubt(holder)
+  }
+
+  #rivalDoubt(holder: Holder): VolumeDoubt | undefined {
+    const rivals = this.#rivalsOf(holder)
     if (rivals.length === 0) return undefined
-    const options = rivals.map(
-      (each) => `take that on ${each.host} with ${adoptLine(holder, each)}`,
-    )
-    const otherwise =
-      this.#keepText(holder) ?? 'delete what you do not want with "meseta volume rm"'
-    return `${titleOf(holder)} has data that the backup does not describe, so no task starts until you choose: ${options.join(', ')}, or ${otherwise}`
+    return { kind: 'rival', rivals, recorded: this.#presentBindingOf(holder) }
   }
 
-  #absenceText(holder: Holder): string | undefined {
-    const [id, ...more] = this.#absent ?? []
-    if (id === undefined || this.#isSettled(bindingOf(this.#state, holder))) return undefined
-    const hosts = `${this.#hosts.get(id)}${more.length > 0 ? ` and ${more.length} more` : ''}`
-    const keep = this.#keepText(holder)
-    return `${titleOf(holder)} waits for ${hosts}, which may have newer data than the backup describes. If that host is lost, run "meseta agent gone ${id} --yes"${keep === undefined ? '' : `, or ${keep}`}`
+  #absenceDoubt(holder: Holder): VolumeDoubt | undefined {
+    const [agentId, ...others] = this.#absent ?? []
+    if (agentId === undefined || this.#isSettled(bindingOf(this.#state, holder))) return undefined
+    const host = this.#hosts.get(agentId)
+    const recorded = this.#presentBindingOf(holder)
+    return { kind: 'absent', agentId, host, others: others.length, recorded }
   }
 
-  #writerText(holder: Holder): string | undefined {
+  #writerDoubt(holder: Holder): VolumeDoubt | undefined {
     const writer = 'storage' in holder ? this.#surveys.undeclaredWriter(holder.storage) : undefined
-    if (writer === undefined) return undefined
-    const id = writer.task.task_id.value
-    return `the task ${id} on ${writer.agent.hostname} writes to ${titleOf(holder)}, which its service does not mount. Apply the document that it started with, or run "meseta task kill ${id}"`
+    return writer && { kind: 'writer', writer }
   }
 
-  /** Undefined if no agent has its recorded volumes. */
-  #keepText(holder: Holder): string | undefined {
+  /** The binding in the holder's record, or undefined if no agent has those volumes. */
+  #presentBindingOf(holder: Holder): VolumeBinding | undefined {
     const own = bindingOf(this.#state, holder)
-    if (!own || !this.#agents.some((agent) => volumesOn(agent, own).size > 0)) return undefined
-    return `keep the recorded data on ${own.host} with ${adoptLine(holder, own)}`
+    return own && this.#agents.some((agent) => volumesOn(agent, own).size > 0) ? own : undefined
   }
 
   #save(): void {
@@ -220,8 +214,4 @@ export class RestoredVolumes implements Doubts {
     }
     this.#state.records.put(RECORD, record)
   }
-}
-
-function adoptLine(holder: Holder, binding: VolumeBinding): string {
-  return `"${commandFor('adopt', holder)} --volume ${Object.values(volumeIds(binding))[0]}"`
 }
