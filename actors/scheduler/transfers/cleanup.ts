@@ -14,11 +14,14 @@ import { agentOf, volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
 import { enter, listAgents, pause, request, type Steps, saveRecord, waitFor } from './steps.ts'
 import { sideId } from './switch.ts'
 
-/** Attempts before the caller hears that an agent is missing. The first deletes, the next confirms. */
+/**
+ * Attempts before the caller hears that an agent is missing. One attempt deletes, and the next
+ * confirms.
+ */
 const QUICK_ATTEMPTS = 4
 const QUICK_MS = 200
 const AGAIN_MS = 5000
-/** Once an agent has been away for an hour. */
+/** The time between attempts once an agent has been away for an hour. */
 const SELDOM_MS = 300_000
 const HOUR_MS = 3_600_000
 const GIVE_UP_MS = 7 * 24 * HOUR_MS
@@ -28,11 +31,16 @@ const KEEP_MS = 60_000
 interface Leftover {
   readonly holder: Holder
   readonly binding: VolumeBinding
+  /** The id under which the agent has opened the copy. */
   readonly side: string
-  /** Otherwise only its copy is closed. */
+  /** The volumes are deleted. Otherwise only the copy on their agent is closed. */
   readonly isObsolete: boolean
 }
 
+/**
+ * Closes both sides, and deletes the volumes that no holder needs. The transfer ends for its caller
+ * after a few attempts, but an agent that is away is tried for a week.
+ */
 export function* cleanUp(state: DataState, transfer: Transfer): Steps {
   const { cx } = state
   const { record } = transfer
@@ -70,7 +78,9 @@ export function* cleanUp(state: DataState, transfer: Transfer): Steps {
   removeTransfer(state, record.id)
 }
 
-/** Returns whether its agent has confirmed that nothing is left. */
+/**
+ * One attempt to remove a leftover. Returns whether its agent has confirmed that nothing is left.
+ */
 function* remove(
   state: DataState,
   { holder, binding, side, isObsolete }: Leftover,
@@ -87,6 +97,7 @@ function* remove(
   let closed = yield* close()
   while (closed.ok && 'busy' in closed.value) closed = yield* close()
   if (!closed.ok) return false
+  // Volumes that are bound are never deleted, whatever the transfer's record says.
   if (!isObsolete || bindingOf(state, holder)?.id === binding.id) return true
 
   const volumes = [...volumesOn(found, binding).values()]

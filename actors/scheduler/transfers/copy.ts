@@ -1,6 +1,18 @@
 /**
- * Carries out a transfer. The data is copied while the instance runs. Then the instance stops, and
- * only the changes follow. Its record gets the new volumes when they are complete and verified.
+ * Carries out a transfer. A save or a move copies the data while the instance runs. Then the
+ * instance stops, and only the changes follow. The holder's record gets the new volumes only when
+ * they are complete and verified.
+ *
+ *     save      preparing → copying → stopping → finishing              the caller gets the pieces
+ *     move      preparing → copying → stopping → finishing → switching
+ *     restore   preparing → copying → stopping → switching              the caller sends the pieces
+ *
+ * Example: a database of 100 GB moves. The first pass copies 100 GB, and the second the 2 GB that
+ * have changed meanwhile. The database is down only for the final pass, which copies the last 50
+ * MB.
+ *
+ * A failure throws `TransferFailure`. lifecycle.ts then lets the instance run again, and cleanup.ts
+ * deletes the new volumes.
  */
 
 import {
@@ -57,13 +69,16 @@ import {
 
 /** An agent that is silent for this long ends the transfer. */
 const SILENCE_MS = 15_000
-/** The second one catches up with what was written during the first, which may take hours. */
+/** The second pass catches up with what was written during the first, which may take hours. */
 const LIVE_PASSES = 2
 
 type Pass = NonNullable<Payload<typeof CopyVolumes>['pass']>
 
+/** A side that its agent has opened for this transfer. */
 interface OpenSide extends Side {
+  /** The number of the next call, by which the agent recognises a repetition. */
   piece: number
+  /** When the agent last answered (monotonic). Infinity during a call. */
   calledMs: number
 }
 
@@ -73,7 +88,7 @@ export class Copy {
   /** Undefined if the subject is named storage. */
   readonly #workload: ServiceWorkload | undefined
   readonly #order: Order
-  /** The ids of the bindings, which nothing else must change meanwhile. */
+  /** The id of each part's binding at the start. The transfer fails if a binding changes. */
   readonly #homes: ReadonlyMap<Holder, string | undefined>
   readonly #sides: OpenSide[] = []
 
@@ -99,7 +114,7 @@ export class Copy {
     const { record } = transfer
     if (record.kind === 'adopt') return yield* this.#adopt()
     if (this.#order.chown !== undefined) return yield* this.#chown(this.#order.chown)
-    // Otherwise it could start on empty volumes, and make them its own.
+    // An instance without data must wait, or it could start on empty volumes and make them its own.
     const isNew = partsWithStorage(state, record).some((part) => !bindingOf(state, part)?.used)
     if (record.kind === 'restore' && isNew) setHeld(state, transfer, true)
     if (!(yield* prepare(state, transfer, this.#order))) return
@@ -122,13 +137,16 @@ export class Copy {
     if (writer !== undefined) yield* this.#switch(writer)
   }
 
-  /** The record names neither side, so nothing is deleted afterwards. */
+  /**
+   * Binds the subject to volumes that an agent already has. The transfer's record names no source
+   * and no target, so the cleanup deletes nothing.
+   */
   *#adopt(): Steps {
     const state = this.#state
     const transfer = this.#transfer
     const subject = subjectOf(transfer.record)
     const own = bindingOf(state, subject)
-    // This confirms the volumes that it has, so nothing needs to stop.
+    // Adopting the subject's present volumes only confirms them, so no task needs to stop.
     if (own && Object.values(volumeIds(own)).includes(this.#order.volume ?? '')) return
     const found = yield* findUnrecorded(state, subject, this.#order.volume)
     yield* this.#stop()
@@ -145,7 +163,7 @@ export class Copy {
     })
   }
 
-  /** No task stops until every agent has found the new user. */
+  /** Gives the files to another user. No task stops until every agent has found that user. */
   *#chown({ user, others }: NonNullable<Order['chown']>): Steps {
     const state = this.#state
     const transfer = this.#transfer
@@ -172,6 +190,11 @@ export class Copy {
     return tasksOfHolders(this.#state, partsOf(this.#transfer.record)).length > 0
   }
 
+  /**
+   * Runs before each call to an agent and during each wait, because other turns of the scheduler
+   * may have changed anything since the last step.
+   * @throws TransferFailure if the transfer must not go on
+   */
   #check(): void {
     const state = this.#state
     const { record, cancelled, heardMs } = this.#transfer
@@ -189,7 +212,7 @@ export class Copy {
       throw new TransferFailure('the command has not answered', 'TIMEOUT')
   }
 
-  /** Data that comes back during a restore is newer than the backup. */
+  /** Ends a restore whose lost data has come back, because that data is newer than the backup. */
   #requireStillLost(): void {
     const state = this.#state
     const { record } = this.#transfer
@@ -228,6 +251,7 @@ export class Copy {
     }
   }
 
+  /** Opens the source or the target on its agent. Returns undefined if there is no such side. */
   *#open(mode: 'read' | 'write'): Steps<OpenSide | undefined> {
     const { record } = this.#transfer
     const found = sideOf(record, mode)
@@ -237,7 +261,7 @@ export class Copy {
       throw new TransferFailure(
         'nothing mounts it, so its files have no user: apply a service that does, with count = 0',
       )
-    // The data of a move passes through nobody's hands.
+    // A move copies from agent to agent, so no caller could read or forge the files.
     const trusted = this.#order.isTrusted || record.kind === 'move'
     const unlimited = trusted && record.restore !== undefined
     return yield* this.#openSide(found, { mode, users, ...mainUsers, trusted, unlimited })
@@ -259,6 +283,9 @@ export class Copy {
     return side
   }
 
+  /**
+   * Reads the next piece of a pass, or writes `data`. With neither, it only keeps the side open.
+   */
   *#step(side: OpenSide, step: { pass?: Pass; data?: Uint8Array }): Steps<CopiedPiece> {
     side.calledMs = Number.POSITIVE_INFINITY
     const call = { id: side.id, piece: side.piece++, ...step }
@@ -267,7 +294,10 @@ export class Copy {
     return answer
   }
 
-  /** Also notices an agent that is lost while the transfer waits for something else. */
+  /**
+   * Calls each idle side, so that its agent keeps the copy open. This also notices an agent that is
+   * lost while the transfer waits for something else.
+   */
   *#keepOpen(except?: string): Steps {
     for (const side of this.#sides) {
       const isDue = this.#state.cx.monotonic() - side.calledMs > KEEP_OPEN_MS
@@ -275,6 +305,7 @@ export class Copy {
     }
   }
 
+  /** Waits for a condition, and keeps the sides open meanwhile. */
   *#until(condition: () => boolean): Steps {
     for (this.#check(); !condition(); this.#check()) {
       yield* this.#keepOpen()
@@ -283,7 +314,9 @@ export class Copy {
     }
   }
 
-  /** Without a writer, the caller gets the pieces. */
+  /**
+   * Copies one pass over the files, piece by piece. Without a writer, the caller gets the pieces.
+   */
   *#pass(reader: OpenSide, writer: OpenSide | undefined, pass: Pass): Steps {
     const transfer = this.#transfer
     for (let isOver = false; !isOver;) {
@@ -303,6 +336,7 @@ export class Copy {
     yield* this.#until(() => transfer.data === undefined)
   }
 
+  /** Writes the caller's pieces to the target, until the agent has seen the last piece. */
   *#receive(writer: OpenSide): Steps {
     const transfer = this.#transfer
     for (;;) {
@@ -321,8 +355,9 @@ export class Copy {
   }
 
   /**
-   * In a restore, the new contents wait beside the present ones until all instances switch. Returns
-   * false if the transfer must switch by itself.
+   * For a transfer that belongs to a restore of a whole service (restore.ts): keeps the new
+   * contents as a snapshot beside the present contents, until all instances switch together.
+   * Returns false if the transfer must switch by itself.
    */
   *#setAside(writer: Side): Steps<boolean> {
     const state = this.#state
@@ -347,6 +382,7 @@ export class Copy {
     open.swaps.push(...swaps.filter(({ holder }) => !includesHolder(known, holder)))
     yield* waitFor((resume) => saveRestore(state, restore, [], resume))
     yield* this.#call(writer, MakeSnapshots, { id, volumes, name, of: 'written' })
+    // New volumes have no contents to keep, so they take the data now.
     const fresh = sideOf(
       record,
       'write',
@@ -361,11 +397,14 @@ export class Copy {
     return true
   }
 
+  /**
+   * Stops the tasks that use the data, and waits for their end. They stay stopped until `setHeld`.
+   */
   *#stop(): Steps {
     const state = this.#state
     const transfer = this.#transfer
     const { service } = transfer.record
-    // One member of a database at a time.
+    // Transfers stop only one instance of a service at a time, so that a database keeps its quorum.
     const isOther = ({ holder }: TransferClaim) =>
       'service' in holder &&
       holder.service === service &&
@@ -377,6 +416,7 @@ export class Copy {
     yield* this.#until(() => tasksToAwait(state, partsOf(transfer.record)).length === 0)
   }
 
+  /** Makes the copy the holders' data: in their present volumes, or by binding the new volumes. */
   *#switch(side: Side): Steps {
     const state = this.#state
     const transfer = this.#transfer
@@ -411,12 +451,14 @@ export class Copy {
     yield* this.#bind()
   }
 
+  /** Writes the new bindings into the holders' records. */
   *#bind(): Steps {
     const state = this.#state
     const transfer = this.#transfer
     const { record } = transfer
     if (record.others !== undefined) {
-      // Each has its own record, so this one decides for all.
+      // Each holder has a record of its own, and those writes are not atomic. With this flag stored,
+      // a new leader completes them, so the data never ends up on two hosts.
       record.is_binding = true
       yield* saveRecord(state, transfer)
     }

@@ -1,6 +1,6 @@
 /**
- * Starts transfers, exchanges their data with the caller, and takes over the last leader's transfers. A
- * new leader gives up a transfer that has not begun to switch.
+ * Starts transfers, exchanges their data with the caller, and takes over the last leader's
+ * transfers. A new leader completes a transfer that has begun to switch, and fails all others.
  */
 import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
@@ -61,14 +61,19 @@ import { bindTargets, PAUSE_MS, sideOf, switchInPlace } from './switch.ts'
 
 /** How long a call waits for news. */
 const WAIT_MS = 500
-/** A caller that is silent for this long has been killed, and may make way for its repetition. */
+/**
+ * A caller that is silent for this long counts as dead, and a new transfer may cancel its transfer.
+ */
 const DEAD_MS = 3000
-/** How long a transfer waits for the one before it to free its reservation. */
+/** How long a transfer waits for earlier transfers of its data to free their reserved room. */
 const TURN_MS = 10_000
 
 type Asker = Pick<TransferRecord, 'request_id' | 'by'> & Pick<Order, 'isTrusted' | 'isMember'>
 
-/** A repeated request gets the transfer that it has started before. */
+/**
+ * Checks the request, and starts the steps of its transfer. A repeated request gets the transfer
+ * that it has started before.
+ */
 export function startTransfer(
   state: DataState,
   request: TransferRequest,
@@ -129,7 +134,10 @@ export function startTransfer(
   return ok(transfer)
 }
 
-/** The command of an interrupted restore may be dead, and its provisional volumes still there. */
+/**
+ * Gives the holders their lost bindings back first. The command of an interrupted restore may be
+ * dead, and its provisional volumes still bound.
+ */
 function* leaveProvisional(state: DataState, transfer: Transfer): Steps {
   const parts = partsOf(transfer.record)
   const isMeant = ({ holder }: Data) => includesHolder(parts, holder)
@@ -142,7 +150,10 @@ function* leaveProvisional(state: DataState, transfer: Transfer): Steps {
   }
 }
 
-/** Cancels the earlier transfers of dead callers. Returns the answer if another one goes on. */
+/**
+ * Cancels the earlier transfers whose callers are dead. If an earlier transfer goes on, returns the
+ * answer to the request: that transfer if it is the same move, and otherwise a conflict.
+ */
 function makeWay(
   { cx }: DataState,
   earlier: readonly Transfer[],
@@ -219,7 +230,10 @@ function hasInstance(service: Service, index: number): boolean {
   return indexes.includes(index) || index in homes || (count === 0 && !isGlobal(service))
 }
 
-/** A repeated call has no further effect. */
+/**
+ * Hands a piece of a save to the caller, or takes a piece from the caller. The transfer holds one
+ * piece at a time, so the slower side sets the pace. A repeated call has no further effect.
+ */
 function exchange(
   transfer: Transfer,
   { piece, data }: { readonly piece?: number; readonly data?: Uint8Array },
@@ -244,7 +258,10 @@ function exchange(
   return { exchanged: piece < transfer.piece }
 }
 
-/** A move takes along the data that it finds, so it does not choose between volumes. */
+/**
+ * After a restore of the cluster's backup, ends the doubt about the data that this transfer has
+ * chosen. A move only takes along the data that it finds, so it rejects no rival volumes.
+ */
 function* noteChoice({ doubts: choices }: DataState, record: TransferRecord): Steps {
   if (choices === undefined || record.kind === 'save' || record.kind === 'chown') return
   for (const part of partsOf(record)) {
@@ -253,10 +270,14 @@ function* noteChoice({ doubts: choices }: DataState, record: TransferRecord): St
   }
 }
 
-/** Data that was adopted or restored has value, so only `--force` may replace it from now on. */
+/**
+ * Ends the marks of an unfinished restore. Data that was adopted or restored has value, so only
+ * `--force` may replace it from now on.
+ */
 function* endUnfinishedRestore(state: DataState, record: TransferRecord): Steps {
   const parts = partsOf(record)
-  // Otherwise its restore can still be reverted, and ends the marks when it commits.
+  // Data that went into the present volumes can still be reverted. Its restore ends the marks when
+  // it commits.
   const isFinal = parts.every(
     ({ source, target }) => target === undefined || target.id !== source?.id,
   )
@@ -270,6 +291,10 @@ function* endUnfinishedRestore(state: DataState, record: TransferRecord): Steps 
   yield* waitFor((resume) => endProvisional(state, parts, resume))
 }
 
+/**
+ * Runs the work of a transfer and notes its outcome. In either case, lets the tasks run again and
+ * cleans up.
+ */
 function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
   const { record } = transfer
   try {
@@ -304,7 +329,7 @@ function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
 /** Call this when the services are loaded, and before their first evaluation. */
 export function resumeTransfers(state: DataState, loaded: readonly StoredRecord[]): void {
   for (const [id, record] of storedUnder<TransferRecord>(loaded, transferPrefix)) {
-    // It comes from a backup. What it would delete may be the only copy by now.
+    // The record comes from a backup. What its cleanup would delete may be the only copy by now.
     if (record.restored_ms !== state.restoredMs) {
       removeTransfer(state, id)
       continue
@@ -318,6 +343,10 @@ export function resumeTransfers(state: DataState, loaded: readonly StoredRecord[
   }
 }
 
+/**
+ * Completes the switch that the former leader has begun.
+ * @throws TransferFailure if the transfer has neither switched nor begun to
+ */
 function* conclude(state: DataState, transfer: Transfer): Steps {
   const { record } = transfer
   const isSwitching = record.phase === 'switching' && record.kind !== 'chown'

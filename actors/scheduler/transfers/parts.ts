@@ -15,7 +15,7 @@ import { serviceOf } from '../services/workload.ts'
 
 export type TransferRequest = Payload<typeof StartTransfer>['start_transfer']
 
-/** The subject first. */
+/** The holders whose data a request concerns. The subject comes first. */
 export function holdersOfRequest(state: DataState, request: TransferRequest): Holder[] {
   const { name, index, kind, named_storage, chown } = request
   const subject: Holder = named_storage ? { storage: name } : { service: name, index }
@@ -30,7 +30,7 @@ export function holdersOfRequest(state: DataState, request: TransferRequest): Ho
   return [subject, ...all.filter((each) => !isSameHolder(each, subject))]
 }
 
-/** The group that the subject of a transfer belongs to now. */
+/** The colocation that the subject of a transfer belongs to now. */
 export function colocationOf(state: DataState, subject: Holder): Colocation | undefined {
   const colocations = Colocations.of(state)
   return 'storage' in subject
@@ -40,7 +40,10 @@ export function colocationOf(state: DataState, subject: Holder): Colocation | un
     : colocations.get(servicePrefix + subject.service)
 }
 
-/** The subject first. A move takes along all data of the group that is on the same agent. */
+/**
+ * The subject, followed by the named storage that it mounts. A move instead takes along all data of
+ * the colocation that is on the same host.
+ */
 export function holdersFor(
   state: DataState,
   kind: TransferRecord['kind'],

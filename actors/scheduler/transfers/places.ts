@@ -34,9 +34,11 @@ export interface WantedVolumes {
 }
 
 /**
- * The agents that have room for the volumes and their instances, the best first, and why the others have not.
- * @param members of the group, which must follow
- * @param mustFit whether an agent needs room for all members, or is only better for it
+ * The agents that have room for the volumes and their instances, best first, and a reason for each
+ * other agent. The best agent fits the most members, then has the fewest siblings, then the most
+ * free disk.
+ * @param members the services and jobs of the colocation, which must follow the data
+ * @param mustFit whether an agent needs room for all members, or only ranks higher with it
  */
 export function placesFor(
   state: DataState,
@@ -86,11 +88,11 @@ export function placesFor(
 interface Taken {
   readonly binding: VolumeBinding
   readonly operations: readonly OfferOperation[]
-  /** The number of its siblings there. */
+  /** The number of the service's other instances on the agent, or in its spread domain. */
   readonly near: number
 }
 
-/** Or the reason why it does not fit. */
+/** Takes the room for one part's volumes and instance, or returns why they do not fit. */
 function takeRoom(
   state: DataState,
   room: RemainingOffer,
@@ -126,6 +128,7 @@ function takeRoom(
   return { binding: binding as VolumeBinding, operations, near }
 }
 
+/** The unallocated resources of an agent, as an offer for a trial placement. */
 function freeOffer(agent: SurveyedAgent, role: string): Offer {
   const used = unallocate(resources(agent.allocated_resources ?? []))
   const free = subtract(resources(agent.total_resources ?? []), used)

@@ -28,20 +28,30 @@ import { request, type Steps, saveRecord, TransferFailure } from './steps.ts'
 
 const LISTED_MAX = 5
 
-/** The call, and the rights of its caller. No later leader needs them. */
+/**
+ * The request, and the rights of its caller. They are not stored, because no later leader needs
+ * them.
+ */
 export interface Order extends TransferRequest {
   /** The caller has the rights of root. */
   readonly isTrusted: boolean
-  /** The quota of its team applies to the new volumes. */
+  /** The caller belongs to a team, whose quota applies to the new volumes. */
   readonly isMember: boolean
 }
 
-/** Those that have storage. An instance that mounts only named storage is no more than the subject. */
+/**
+ * The parts that have storage of their own. An instance that mounts only named storage has none.
+ */
 export function partsWithStorage(state: DataState, record: TransferRecord): Part[] {
   return partsOf(record).filter((part) => Object.keys(declaredSizes(state, part)).length > 0)
 }
 
-/** Returns false if there is nothing to do. */
+/**
+ * Sets `source` and `target` of each part, stores the record, and reserves the new volumes. A save
+ * has no target. A restore uses the present volumes where it can, and a move always gets new
+ * volumes. Returns false if there is nothing to do.
+ * @throws TransferFailure
+ */
 export function* prepare(state: DataState, transfer: Transfer, order: Order): Steps<boolean> {
   const { record } = transfer
   const { kind } = record
@@ -76,6 +86,7 @@ export function* prepare(state: DataState, transfer: Transfer, order: Order): St
   const all = wantedFor(state, record, parts, order)
   const subject = subjectOf(record)
   const to = globalHostOf(state, subject, order.to) ?? groupHostOf(state, record, agents, order.to)
+  // A restore writes into the present volumes if they are on the right host, and hold the data.
   const mayStay = kind === 'restore' && from && (to ?? from.agent_id) === from.agent_id
   const fitting = all.filter(({ part, sizes }) =>
     Object.keys(sizes).every(
@@ -108,13 +119,16 @@ export function* prepare(state: DataState, transfer: Transfer, order: Order): St
     record.notes.push(
       `warning: the data is on ${place.host}, where not everything that uses it can run (${place.unfit.join(', ')}). Remove the cause, or use "meseta service move"`,
     )
-  // First, so that a new leader frees whatever is reserved.
+  // The record is stored first, so that a new leader can free whatever is reserved.
   yield* saveRecord(state, transfer)
   yield* reserve(state, place, order.isMember ? record.by : undefined)
   return true
 }
 
-/** The cleanup deletes a source whose part has got other volumes, but a restore must delete no data. */
+/**
+ * Forgets the sources that are not also targets. The cleanup deletes a source whose part has got
+ * other volumes, but a restore must delete no data.
+ */
 function keepOtherSources(record: TransferRecord, moving: readonly WantedVolumes[]): void {
   for (const part of partsOf(record).filter(({ target }) => target === undefined)) {
     const [volume] = part.source?.used ? Object.values(volumeIds(part.source)) : []
@@ -126,7 +140,10 @@ function keepOtherSources(record: TransferRecord, moving: readonly WantedVolumes
   }
 }
 
-/** The agent that it must go to, because other data of its group is there; or else `to`. */
+/**
+ * The agent to which the subject must go because other data of its colocation is there, or else
+ * `to`.
+ */
 function groupHostOf(
   state: DataState,
   record: TransferRecord,
@@ -149,7 +166,7 @@ function groupHostOf(
   )
 }
 
-/** The volumes that get data, and their sizes if they are made anew, MB. */
+/** The volumes that get data, with the size in MB that each gets if it is created anew. */
 function wantedFor(
   state: DataState,
   record: TransferRecord,
@@ -187,6 +204,7 @@ function wantedFor(
   return isPartOfRestore ? all.filter(({ sizes }) => Object.keys(sizes).length > 0) : all
 }
 
+/** Returns the best agent that has room and answers. `preferred` goes first. */
 function* choose(
   state: DataState,
   record: TransferRecord,
@@ -212,13 +230,19 @@ function* choose(
   throw new TransferFailure(`no host has room for ${what} volumes (${listed})`)
 }
 
-/** Whether it mounts folders beside a Compose file that none of the agents has. */
+/**
+ * Whether a member mounts folders beside a Compose file, on a host that is not among these agents.
+ */
 function isPinned({ template, place }: Member, agents: readonly SurveyedAgent[]): boolean {
   if (!hasLiveMounts(template) || place.on.host === undefined) return false
   const matches = attributePattern(place.on.host)
   return matches.ok && !agents.some(({ agent_info }) => matches.value(agent_info.hostname))
 }
 
+/**
+ * Reserves the destination's resources, and creates its volumes. The scheduler has no offer of
+ * them, so it uses an operator's calls.
+ */
 function* reserve({ cx }: DataState, place: Destination, principal: string | undefined): Steps {
   const agent_id = { value: place.agent_id }
   const plain = (list: readonly Resource[] = []) =>

@@ -1,7 +1,11 @@
 /**
- * A dump or a state is loaded by a running instance, so lost data needs empty volumes first. Those are
- * provisional: the record of the restores keeps the lost binding until a restore commits. If the caller
- * gives up or dies first, or the lost volumes come back, their holder gets that binding again.
+ * Only a running instance can load a dump or a state, so an instance whose data is lost first needs
+ * empty volumes. These volumes are provisional: the record of the restores keeps the lost binding
+ * until a restore commits. If the caller gives up or dies first, or the lost volumes come back, the
+ * holder gets its lost binding again.
+ *
+ * Example: host a is lost, and `db 0` starts on empty volumes on b. Host a returns before the load
+ * has committed. The task on b stops, `db 0` is bound to a again, and the volumes on b are deleted.
  */
 import type { Failure } from '../../../protocol/errors.ts'
 import { restoreLeaseMs } from '../../../protocol/work/index.ts'
@@ -23,7 +27,7 @@ import { cleanUp } from './cleanup.ts'
 import { admitClients, restoreOf, revert, saveRestore } from './restore.ts'
 import { listAgents, runSteps, type Steps, saveRecord, waitFor } from './steps.ts'
 
-/** Between two looks for the lost volumes. */
+/** The time between two searches for the lost volumes. */
 const LOOK_MS = 2000
 
 /** Calls `then` when the holders of the `lost` bindings may start on empty volumes. */
@@ -82,6 +86,7 @@ export function startProvisional(
   return undefined
 }
 
+/** Why the holder cannot give up its binding now, or undefined. */
 function obstacleOf(state: DataState, holder: Holder): string | undefined {
   const [task] = tasksOfHolders(state, [holder])
   if (task !== undefined) return `the task ${task.task_id} still has the data of ${titleOf(holder)}`
@@ -114,6 +119,7 @@ export function revertProvisional(
   saveRestore(state, restore, meant, () => {})
 }
 
+/** Reverts the service's open restore, if that restore loads data into this holder. */
 function revertOpen(state: DataState, service: string, { holder, failure = '' }: LostData): void {
   const restore = state.restores.get(service)
   const { indexes } = restore?.record.open ?? {}
@@ -121,7 +127,10 @@ function revertOpen(state: DataState, service: string, { holder, failure = '' }:
     revert(state, restore, failure)
 }
 
-/** For a new leader, before its first evaluation. */
+/**
+ * Forgets the lost bindings that must no longer come back. A new leader calls this before its first
+ * evaluation.
+ */
 export function resumeProvisional(state: DataState, restore: Restore, isFromBackup: boolean): void {
   const { record } = restore
   const { last, lost } = record
@@ -132,7 +141,10 @@ export function resumeProvisional(state: DataState, restore: Restore, isFromBack
   record.lost = lost.filter((data) => !(mayBeFinal(data) && bindingOf(state, data.holder)))
 }
 
-/** One turn of the loop in snapshots.ts. */
+/**
+ * Reverts the provisional volumes if the caller is silent or the lost volumes are back, and carries
+ * such reverts out. The loop in snapshots.ts calls this in each round.
+ */
 export function* followProvisional(state: DataState, restore: Restore): Steps {
   const { cx } = state
   const { record } = restore
@@ -155,7 +167,10 @@ export function* followProvisional(state: DataState, restore: Restore): Steps {
     yield* giveBack(state, restore, data)
 }
 
-/** It does nothing while a task has the provisional volumes. */
+/**
+ * Binds the holder to its lost volumes again, and deletes the provisional volumes. Does nothing
+ * while a task still uses those.
+ */
 function* giveBack(state: DataState, restore: Restore, data: LostData): Steps {
   const { record } = restore
   const { holder, binding, failure = '' } = data
@@ -167,7 +182,8 @@ function* giveBack(state: DataState, restore: Restore, data: LostData): Steps {
   const present = bindingOf(state, holder)
   if (present?.id !== binding.id) {
     const leftover = present && addTransfer(state, removalOf(state, holder, present), 0)
-    // First, so that the next leader deletes them too. It never deletes volumes that are bound.
+    // The deletion is stored first, so that the next leader completes it. A cleanup never deletes
+    // volumes that are bound.
     if (leftover !== undefined) yield* saveRecord(state, leftover)
     if (isDue())
       yield* waitFor((resume) =>
@@ -184,7 +200,10 @@ function* giveBack(state: DataState, restore: Restore, data: LostData): Steps {
   admitClients(state, record.name)
 }
 
-/** For a wipe that has named the lost volumes of these holders. Call it just before they lose their bindings. */
+/**
+ * Deletes the provisional volumes of these holders, for a wipe that has named their lost volumes.
+ * Call it just before the holders lose their bindings.
+ */
 export function deleteProvisional(state: DataState, holders: readonly Holder[]): void {
   for (const holder of holders) {
     const lost = lostDataOf(state, holder)
@@ -194,7 +213,7 @@ export function deleteProvisional(state: DataState, holders: readonly Holder[]):
   }
 }
 
-/** A transfer that has failed deletes its target. */
+/** The record of a failed transfer to `target`, whose cleanup deletes those volumes. */
 function removalOf(state: DataState, holder: Holder, target: VolumeBinding): TransferRecord {
   const subject =
     'storage' in holder

@@ -23,7 +23,11 @@ import { type Steps, TransferFailure } from './steps.ts'
 /** The present data cannot be set aside, but nothing has failed. */
 export class CannotKeep extends TransferFailure {}
 
-/** @throws CannotKeep, TransferFailure */
+/**
+ * The data that the restore sets aside, so that a revert can bring it back.
+ * @throws CannotKeep if the restore could only overwrite the data
+ * @throws TransferFailure if the restore must fail
+ */
 export function* dataToKeep(state: DataState, name: string, open: OpenRestore): Steps<Data[]> {
   const agents = yield* agentsNow(state)
   const workload = serviceOf(state, name)
@@ -91,7 +95,10 @@ function holdersOfState(state: DataState, { document: service }: ServiceWorkload
     .filter((holder) => isReplica(state, holder) || bindingOf(state, holder)?.used)
 }
 
-/** Storage that others write to is left out: they would lose their writes with it. */
+/**
+ * The instances that load data, and the named storage that they write to. Storage that others write
+ * to as well is left out, because a revert would undo their writes.
+ */
 function holdersToKeep(state: DataState, workload: ServiceWorkload, open: OpenRestore): Holder[] {
   const service = workload.document
   const template = workload.templateToLaunch()

@@ -41,7 +41,9 @@ import { endMarks } from '../data/unrestored.ts'
 import { serviceOf } from '../services/workload.ts'
 import { writesTo } from './restore-scope.ts'
 
-/** A caller that is silent for this long has been killed, and may make way for its repetition. */
+/**
+ * A caller that is silent for this long counts as dead, and a new restore may revert its restore.
+ */
 const DEAD_MS = 5000
 
 type Asker = Pick<OpenRestore, 'request_id' | 'by' | 'stop_problem'>
@@ -87,12 +89,15 @@ export function startRestore(
   return ok(restore)
 }
 
-/** A new one is not in the state yet. */
+/**
+ * The restores of a service. If it has none, returns a new record, which is not in the state yet.
+ */
 export function restoreOf({ restores, restoredMs: restored_ms }: DataState, name: string): Restore {
   const record = { name, restored_ms, reverts: [], garbage: [], replaced: [] }
   return restores.get(name) ?? restoreFrom(record, 0)
 }
 
+/** The replaced data with this number, or else the newest that can come back. */
 function findReplaced(
   state: DataState,
   { record: { name, replaced } }: Restore,
@@ -132,6 +137,7 @@ export function discardUseless(state: DataState, restore: Restore): void {
       discardReplaced(restore, data)
 }
 
+/** The swap that gives volumes the new contents of a restore, and keeps their present contents. */
 export function swapOf({ id }: Pick<OpenRestore, 'id'>, data: Data): Swap {
   const { holder, binding } = data
   // A part of a transfer has more fields.
@@ -147,13 +153,18 @@ export function reserveOf({ id, source }: OpenRestore): string | undefined {
   return source === 'replaced' ? undefined : id + reserveSuffix
 }
 
+/** The transfers that bring files for the restore `id`, and have not ended. */
 export function transfersOf({ transfers }: DataState, id: string | undefined): Transfer[] {
   return [...transfers.values()].filter(
     ({ record }) => id !== undefined && record.restore === id && record.phase !== 'ended',
   )
 }
 
-/** The data of the open restore stays. What it has replaced is kept, unless it has no value. */
+/**
+ * Makes the data of the open restore final. The data that it has replaced is kept for an undo,
+ * unless it has no value.
+ * @param discard the caller wants the replaced data deleted
+ */
 export function commit(state: DataState, restore: Restore, discard: boolean): void {
   const { record } = restore
   const open = record.open as OpenRestore
@@ -164,7 +175,7 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
   const used_ms = replaced_ms - (record.since_ms ?? 0)
   const revived = record.replaced.find((data) => data.number === open.number)
   if (snapshots.length > 0) record.since_ms = replaced_ms - (revived?.used_ms ?? 0)
-  // The snapshots that it has taken are the volumes now.
+  // An undo has turned snapshots into the volumes' contents, so they no longer count as replaced.
   const isTaken = ({ holder, name }: Snapshot) =>
     open.swaps.some((swap) => swap.take === name && isSameHolder(swap.holder, holder))
   record.replaced = record.replaced.map((data) => ({
@@ -172,7 +183,7 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
     snapshots: data.snapshots.filter((each) => !isTaken(each)),
   }))
   const isLoad = open.source === 'dump' || open.source === 'state'
-  // A caller that has taken over the provisional volumes of a killed one sees them as present data.
+  // Provisional volumes have no value, even if this caller has taken them over from a dead caller.
   const hasNoValue = discard || (isLoad && open.swaps.every((swap) => isOnProvisional(state, swap)))
   if (isLoad) keepProvisional(state, restore, open)
   discardUseless(state, restore)
@@ -201,13 +212,15 @@ function isOnProvisional(state: DataState, { holder, binding }: Data): boolean {
   return lost !== undefined && lost.binding.id !== binding.id
 }
 
-/** The volumes that have got the data are no longer provisional. One write decides this and the commit. */
+/**
+ * Makes the provisional volumes that have got the data final. One write stores this and the commit.
+ */
 function keepProvisional(state: DataState, restore: Restore, open: OpenRestore): void {
   const isLoaded = ({ holder }: Data) =>
     'storage' in holder || (open.indexes?.includes(holder.index) ?? true)
   const kept = restore.record.lost?.filter(isLoaded) ?? []
   const template = serviceOf(state, restore.record.name)?.templateToLaunch()
-  // Storage that it only reads still waits for the restore of a service that writes to it.
+  // Storage that this service only reads still waits for the restore of a service that writes to it.
   const written = kept.filter(
     ({ holder }) => 'storage' in holder && template && writesTo(template, holder.storage),
   )
@@ -220,13 +233,14 @@ function keepProvisional(state: DataState, restore: Restore, open: OpenRestore):
   }
 }
 
-/** Brings the former data back. It does nothing if no restore is open. */
+/** Ends the open restore, if there is one, and plans the swaps that bring the former data back. */
 export function revert(state: DataState, restore: Restore, failure: string): void {
   const { record } = restore
   const { open } = record
   if (open === undefined) return
   for (const transfer of transfersOf(state, open.id)) transfer.cancelled = failure
-  // Nothing was loaded into the copy, and it may have got writes that the original lacks.
+  // Before the load, the service runs on a copy of its data. That copy stays, because it may have
+  // got writes that the original lacks.
   const isCopy = (open.source === 'state' || open.source === 'dump') && !open.is_empty
   const staysOnCopy = isCopy && open.phase === 'switched'
   const { is_replicated } = open
@@ -249,6 +263,7 @@ export function snapshotOf({ holder, binding }: Data, name: string): Snapshot {
   return { holder, binding, name }
 }
 
+/** Closes and stores the open restore. Without a failure, it has committed. */
 function end(state: DataState, restore: Restore, failure: string | undefined): void {
   const { record } = restore
   const open = record.open as OpenRestore
@@ -269,7 +284,7 @@ export function admitClients(state: DataState, name: string): void {
   const { members = [] } = workload?.document ?? {}
   const hidden = members.filter(({ restoring, index }) => restoring && !isProvisional(lost, index))
   if (!workload || hidden.length === 0 || (open && hasSwitched(open))) return
-  // Those are about to stop.
+  // The instances are about to stop for a revert.
   if (reverts.some((swap) => isCurrent(state, swap))) return
   for (const task of hidden) delete task.restoring
   saveWorkload(state, workload)
@@ -290,7 +305,9 @@ export function saveRestore(
   })
 }
 
-/** Undefined if it is neither the open restore nor the last. */
+/**
+ * The restore `id` as its caller sees it. Undefined if it is neither the open restore nor the last.
+ */
 export function restoreState({ record }: Restore, id: string): WorkRestore | undefined {
   const { open, last, reverts } = record
   const found = [open, last].find((each) => each?.id === id)

@@ -12,7 +12,10 @@ import { request, type Steps } from './steps.ts'
 export const SILENCE_MS = 15_000
 const CHECK_MS = 1000
 
-/** Call this while the instances have the new data. It also commits, if the caller waits for that. */
+/**
+ * Asks the agents whether a disk is full, and reverts the restore if so. Otherwise commits it, if
+ * the caller waits for that. Call this while the instances have the new data.
+ */
 export function* watchRoom(state: DataState, restore: Restore, open: OpenRestore): Steps {
   const { cx } = state
   const wanted = restore.wantsCommit?.id === open.id ? restore.wantsCommit : undefined

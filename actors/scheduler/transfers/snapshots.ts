@@ -1,4 +1,8 @@
-/** Makes the agents follow the record of a service's restores (restore.ts), one step at a time. */
+/**
+ * Makes the agents follow the record of a service's restores (restore.ts), one step at a time. Each
+ * step is in the stored record before an agent hears of it, so a new leader knows what it may have
+ * to revert.
+ */
 
 import {
   CloseVolumes,
@@ -69,7 +73,8 @@ export function resumeRestores(state: DataState, loaded: readonly StoredRecord[]
     addRestore(state, restore)
     resumeProvisional(state, restore, stored.restored_ms !== state.restoredMs)
     if (stored.restored_ms !== state.restoredMs) {
-      // It comes from a backup, so nobody knows how it has ended. Both contents stay where they are.
+      // The record comes from a backup, so nobody knows how its restore has ended. The old and the new
+      // contents both stay where they are.
       Object.assign(record, { reverts: [], abandoned: [], garbage: [] })
       if (record.open && hasSwitched(record.open)) commit(state, restore, false)
       record.open = undefined
@@ -102,6 +107,10 @@ export function resumeReverts(state: DataState, { id }: VolumeBinding): void {
   }
 }
 
+/**
+ * The loop of one service, which runs until its record has no work left: no open restore, no
+ * provisional volumes, no revert and no garbage.
+ */
 function* run(state: DataState, restore: Restore): Steps {
   const { cx } = state
   const { record } = restore
@@ -140,6 +149,7 @@ function save(state: DataState, restore: Restore, changed: readonly Data[] = [])
   return waitFor((resume) => saveRestore(state, restore, changed, resume))
 }
 
+/** Reverts the open restore if its caller has been silent for the whole lease. */
 function expire(state: DataState, restore: Restore): void {
   if (state.cx.monotonic() - restore.heardMs > restoreLeaseMs)
     revert(state, restore, 'the command has not answered')
@@ -154,7 +164,10 @@ function* switchOrRevert(state: DataState, restore: Restore, open: OpenRestore):
   }
 }
 
-/** From `checking` to `switched`. */
+/**
+ * Takes a restore from `checking` to `switched`: checks that all agents are ready, stops the
+ * instances, and swaps the contents of all their volumes.
+ */
 class Switch {
   readonly #state: DataState
   readonly #restore: Restore
@@ -196,6 +209,7 @@ class Switch {
     yield* save(state, restore, open.swaps)
   }
 
+  /** Chooses the data to set aside, and asks its agents whether they can. */
   *#plan(): Steps {
     const state = this.#state
     const open = this.#open
@@ -205,6 +219,10 @@ class Switch {
     yield* this.#makeSnapshots(true)
   }
 
+  /**
+   * Makes the contents into which the caller will load: a copy of the present data, or empty.
+   * @param check the agents only say whether they could
+   */
   *#makeSnapshots(check: boolean): Steps {
     const of = this.#open.is_empty ? 'nothing' : 'present'
     for (const { take: name, ...data } of this.#open.swaps) {
@@ -271,11 +289,18 @@ function holdersOf({ swaps }: OpenRestore): Holder[] {
   return swaps.map(({ holder }) => holder)
 }
 
-/** An agent takes the calls with one id in turn. The names of snapshots begin with their restore's id. */
+/**
+ * The id of the restore to which a snapshot belongs. Calls about the snapshot carry this id,
+ * because an agent carries out the calls with one id in order.
+ */
 function copyIdOf(name: string): string {
   return name.replace(/-(?:new|replaced|reserve)$/, '')
 }
 
+/**
+ * Tries each pending revert once. A revert waits while a task uses its volumes, and for a
+ * replicated state while any replica runs.
+ */
 function* revertSwaps(state: DataState, restore: Restore): Steps {
   const { record } = restore
   const all = [...record.reverts]
@@ -287,7 +312,7 @@ function* revertSwaps(state: DataState, restore: Restore): Steps {
   let away = 0
   for (const swap of all) {
     const { take, keep, is_replicated } = swap
-    // Until then, the next leader would not know that the volumes are half reverted.
+    // The revert must be stored first, or the next leader would not know of half-reverted volumes.
     yield* waitFor((resume) => state.records.whenWritten(restorePrefix + record.name, resume))
     const outcome = yield* attempt(state, swap, function* (agent, volumes) {
       if (isRunning(is_replicated ? all : [swap])) return false
@@ -317,7 +342,7 @@ function* revertSwaps(state: DataState, restore: Restore): Steps {
   restore.isWaiting = away > 0 && away === record.reverts.length
 }
 
-/** Deletes the garbage. */
+/** Tries once to delete each snapshot in `garbage` that no revert or transfer is waiting for. */
 function* collect(state: DataState, restore: Restore): Steps {
   const { record } = restore
   for (const snapshot of [...record.garbage]) {
@@ -353,7 +378,11 @@ function isNeeded({ open, reverts, replaced }: RestoreRecord, { holder, name }: 
   )
 }
 
-/** Acts on the volumes that are left of some data. There is nothing to do if its holder has given them up. */
+/**
+ * Calls `act` with the agent and the remaining volumes of some data. Returns `done` if it has
+ * succeeded or the holder has given those volumes up, `away` if their agent is missing, and
+ * otherwise `again`.
+ */
 function* attempt(
   state: DataState,
   data: Data,

@@ -15,10 +15,11 @@ import { isGlobal } from '../services/global.ts'
 import { serviceOf } from '../services/workload.ts'
 import { listAgents, pause, request, type Steps, TransferFailure } from './steps.ts'
 
-/** For a master that has just been elected. */
+/** Gives a master that has just been elected 10 s or more to answer. */
 const ATTEMPTS_MAX = 20
 const RECONCILE_MS = 1000
 
+/** The registered agents, from a survey that begins after this call. Retries during a failover. */
 export function* agentsNow(state: DataState): Steps<readonly SurveyedAgent[]> {
   for (let attempt = 1; ; attempt++) {
     const agents = yield* listAgents(state)
@@ -28,12 +29,16 @@ export function* agentsNow(state: DataState): Steps<readonly SurveyedAgent[]> {
   }
 }
 
+/** Whether the agent answers a call at all. A refusal counts as an answer. */
 export function* answers({ cx }: DataState, agent: string): Steps<boolean> {
   const outcome = yield* request(cx, { agent }, GetHealth, {})
   return outcome.ok || !['TIMEOUT', 'NO_RESPONDERS'].includes(outcome.error.code)
 }
 
-/** An instance of a global service belongs to its host. Undefined for anything else. */
+/**
+ * The agent of an instance of a global service. Undefined for any other holder.
+ * @throws TransferFailure if `to` is another agent, because such an instance belongs to its host
+ */
 export function globalHostOf(
   state: DataState,
   holder: Holder,
@@ -47,7 +52,10 @@ export function globalHostOf(
   throw new TransferFailure(`instance ${holder.index} of a global service cannot change its host`)
 }
 
-/** The volumes to adopt. */
+/**
+ * The binding of the volumes to adopt, which an agent has although no record names them.
+ * @throws TransferFailure if no agent has them, or a task of the holder may still run elsewhere
+ */
 export function* findUnrecorded(
   state: DataState,
   holder: Holder,
@@ -67,7 +75,10 @@ export function* findUnrecorded(
   return found
 }
 
-/** A master that has never heard from an agent reports the end of its tasks only when asked. */
+/**
+ * The holder's tasks, after a reconciliation. A master that has never heard from an agent reports
+ * the end of its tasks only when asked.
+ */
 function* presentTasks(state: DataState, holder: Holder): Steps<readonly TaskRecord[]> {
   const tasks = tasksOfHolders(state, [holder]).map(({ task_id, agent_id }) => ({
     task_id: { value: task_id },
@@ -87,7 +98,11 @@ function mayStillRun({ agent_id, host }: Host, holder: Holder): TransferFailure 
   )
 }
 
-/** Only a restore can do without one. */
+/**
+ * The holder's volumes, as far as their agent still has them. Only a restore can do without a
+ * source, and then gets undefined.
+ * @throws TransferFailure if the data is missing, or its instance may still run on a silent host
+ */
 export function* findSource(
   state: DataState,
   { kind, notes }: TransferRecord,

@@ -20,6 +20,10 @@ import { partsOf, type Transfer, type TransferRecord, transferPrefix } from '../
 import { isGlobal } from '../services/global.ts'
 import { serviceOf } from '../services/workload.ts'
 
+/**
+ * Work that spans several turns. It yields a function that starts a wait, and resumes with its
+ * result.
+ */
 export type Steps<T = void> = Generator<(resume: (value: unknown) => void) => void, T, unknown>
 
 const REQUEST_MS = 5000
@@ -34,11 +38,13 @@ export class TransferFailure extends Error {
   }
 }
 
+/** Runs the steps until their next wait, and again whenever a wait ends. */
 export function runSteps(steps: Steps, value?: unknown): void {
   const next = steps.next(value)
   if (!next.done) next.value((result) => runSteps(steps, result))
 }
 
+/** Turns a call with a callback into a step. */
 export function* waitFor<T = void>(start: (resume: (value: T) => void) => void): Steps<T> {
   return (yield start) as T
 }
@@ -59,7 +65,7 @@ export function onChange(cx: Context, { listeners }: Transfer, ms: number, then:
   cx.after(timer, ms, listener)
 }
 
-/** Without an answer, the code is TIMEOUT. */
+/** Calls an agent, or else the master. Without an answer in 5 s, the code is TIMEOUT. */
 export function request<M extends Message>(
   cx: Context,
   to: Addressee,
@@ -76,7 +82,9 @@ export function request<M extends Message>(
   )
 }
 
-/** A transfer acts on the answer, so the survey begins after the question. */
+/**
+ * The registered agents. A transfer acts on the answer, so the survey must begin after this call.
+ */
 export function* listAgents({
   cx,
   surveyor,
@@ -99,12 +107,13 @@ export function* saveRecord(state: DataState, { record }: Transfer): Steps {
   yield* waitFor((resume) => state.records.put(transferPrefix + record.id, record, resume))
 }
 
+/** Sets the phase and tells the waiting caller. It does not store the record. */
 export function enter(transfer: Transfer, phase: TransferRecord['phase']): void {
   transfer.record.phase = phase
   notify(transfer)
 }
 
-/** Stops the tasks that have its data, or lets them run again. */
+/** Stops the tasks that use the transfer's data, or lets them run again. */
 export function setHeld(state: DataState, transfer: Transfer, isHeld: boolean): void {
   const { record, heldMs } = transfer
   const nowMs = state.cx.monotonic()
@@ -117,6 +126,7 @@ export function setHeld(state: DataState, transfer: Transfer, isHeld: boolean): 
   scheduleEvaluation(state)
 }
 
+/** Wakes all that wait in `onChange`. */
 export function notify({ listeners }: Transfer): void {
   const all = [...listeners]
   listeners.clear()

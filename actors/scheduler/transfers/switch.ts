@@ -14,12 +14,13 @@ import { folderIn } from './parts.ts'
 import { listAgents, pause, request, type Steps, TransferFailure, waitFor } from './steps.ts'
 
 export const PAUSE_MS = 100
+/** An open side gets a call at least this often. */
 export const KEEP_OPEN_MS = 3000
 
 /** The volumes that a transfer reads or writes. They are on one agent. */
 export interface Side extends Host {
   readonly id: string
-  /** Ids, by their names in the copy. */
+  /** The ids of the volumes, by their names in the copy. */
   readonly volumes: Record<string, string>
 }
 
@@ -52,7 +53,10 @@ export function sideOf(
   return { id: sideId(record, mode), agent_id, host, volumes: Object.fromEntries(volumes) }
 }
 
-/** Waits for the agent as long as it takes, because the instance could not run without it anyway. */
+/**
+ * Replaces the contents of the present volumes by the copy. Waits for the agent as long as it
+ * takes, because the instance could not run without that agent anyway.
+ */
 export function* switchInPlace(state: DataState, { record }: Transfer): Steps {
   const { cx } = state
   const { id, volumes, agent_id, host } = sideOf(record, 'write') as Side
@@ -73,10 +77,13 @@ export function* switchInPlace(state: DataState, { record }: Transfer): Steps {
     yield* forgetFailures(state, { holder, binding: holder.target as VolumeBinding })
 }
 
-/** Its earlier failures were on other data, so they must not delay its start. */
+/**
+ * Sets the holder's binding again, which ends its backoff. Its earlier failures were on other data,
+ * so they must not delay its start.
+ */
 export function* forgetFailures(state: DataState, data: Data): Steps {
   const binding = bindingOf(state, data.holder)
-  // It may have been given other volumes during the last request.
+  // The holder may have got other volumes during the last request.
   if (binding?.id === data.binding.id)
     yield* waitFor((resume) => setBinding(state, data.holder, binding, resume))
 }
