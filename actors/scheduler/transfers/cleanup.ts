@@ -2,13 +2,14 @@
 
 import { CloseVolumes } from '../../../protocol/agent/volume-copies.ts'
 import { DestroyVolumes, UnreserveResources } from '../../../protocol/operator/index.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { isPersistentVolume } from '../../../src/resources/index.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { idOf, type SurveyedAgent } from '../core/survey.ts'
 import { bindingOf, saveHolder } from '../data/holders.ts'
 import { type DataState, removeTransfer } from '../data/state.ts'
 import type { Holder } from '../data/subjects.ts'
-import { partsOf, type Transfer } from '../data/transfer.ts'
+import { isUnderWay, partsOf, type Transfer } from '../data/transfer.ts'
 import { bindingIdOf } from '../data/volumes/bindings.ts'
 import { agentOf, volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
 import { enter, listAgents, pause, request, type Steps, saveRecord, waitFor } from './steps.ts'
@@ -42,6 +43,7 @@ interface Leftover {
  * after a few attempts, but an agent that is away is tried for a week.
  */
 export function* cleanUp(state: DataState, transfer: Transfer): Steps {
+  invariant(!isUnderWay(transfer), 'a transfer deletes volumes only after its outcome is known')
   const { cx } = state
   const { record } = transfer
   const parts = partsOf(record)

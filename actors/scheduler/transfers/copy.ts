@@ -27,6 +27,7 @@ import {
 import type { Message, Payload, Reply } from '../../../protocol/schemas/message.ts'
 import { transferLeaseMs } from '../../../protocol/work/index.ts'
 import { counted } from '../../../src/base/counted.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import type { TransferClaim } from '../data/admit.ts'
 import { transferClaims } from '../data/claims.ts'
@@ -421,6 +422,7 @@ export class Copy {
     const state = this.#state
     const transfer = this.#transfer
     const { record } = transfer
+    invariant(transfer.heldMs !== undefined, 'data switches only while its tasks are stopped')
     enter(transfer, 'switching')
     if (isInPlace(record)) {
       // From here on, a new leader completes it: some volumes may have their new contents.

@@ -21,7 +21,7 @@ import { serviceOf } from '../services/workload.ts'
 
 export interface Destination extends Host {
   readonly bindings: ReadonlyMap<Part, VolumeBinding>
-  /** They reserve its resources, and create its volumes. */
+  /** The operations that reserve the resources and create the volumes. */
   readonly operations: readonly OfferOperation[]
   /** Why members of the group cannot run there. */
   readonly unfit: readonly string[]

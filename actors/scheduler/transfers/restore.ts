@@ -12,6 +12,7 @@ import type { Failure } from '../../../protocol/errors.ts'
 import { err, ok, type Result } from '../../../protocol/result.ts'
 import { replacedDataMax, type WorkRestore } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
+import { invariant } from '../../../src/base/invariant.ts'
 import { conflict, notFound } from '../core/reasons.ts'
 import { saveWorkload, scheduleEvaluation } from '../core/state.ts'
 import { markDirty } from '../core/tables.ts'
@@ -167,7 +168,8 @@ export function transfersOf({ transfers }: DataState, id: string | undefined): T
  */
 export function commit(state: DataState, restore: Restore, discard: boolean): void {
   const { record } = restore
-  const open = record.open as OpenRestore
+  const { open } = record
+  invariant(open !== undefined && hasSwitched(open), 'a restore commits only after its switch')
   const snapshots = open.swaps.map((swap) => snapshotOf(swap, swap.keep))
   const number = (record.replaced.at(-1)?.number ?? 0) + 1
   const { is_replicated } = open
