@@ -40,7 +40,8 @@ const charts: ReadonlyArray<readonly [title: string, file: string, machine: AnyS
 export function statechartPage(): string {
   const head = `# Statecharts
 
-The life cycle of each component is an XState machine. \`npm run docs\` draws this page from those machines.
+The components below have an XState machine for their life cycle. Others, such as the host of entities, are plain tables of handlers.
+\`npm run docs\` draws this page from those machines.
 \`meseta actor info\` shows the state of a running actor.
 
 Most messages change no state. They go to a table of handlers, if the current state accepts them. A handler raises an

@@ -1,6 +1,7 @@
 /**
- * Adapts the NATS client library to unreliable brokers. No other file uses the library, because its
- * successor has a different interface.
+ * Adapts the NATS client library to unreliable brokers. The library's successor has a different
+ * interface, so nodes and clients connect only through this file. Besides it, nats-keys.ts uses the
+ * library's keys, and a benchmark measures the bare library.
  *
  * On its own, the library gives up after two refused logins, forgets refused subscriptions and announced
  * brokers, waits for a frozen broker to accept unsent data, and stops reconnecting for an hour if the clock
