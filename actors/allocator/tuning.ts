@@ -1,6 +1,6 @@
 /**
- * The constants that decide who is offered what, and when. docs/reference/allocation.md states the
- * first two groups to the authors of frameworks, so a change there is a change of the product.
+ * The constants that decide who is offered what, and when. docs/reference/allocation.md promises
+ * some of them to the authors of frameworks, so read that page before you change one.
  */
 import { invariant } from '../../src/base/invariant.ts'
 

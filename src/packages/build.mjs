@@ -11,6 +11,7 @@ import {
   chmodSync,
   copyFileSync,
   cpSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -77,7 +78,9 @@ async function program(directory) {
   const launcher = '#!/bin/bash -p\nlib=$(dirname "$(readlink -f "$0")")/../lib\n'
   const start = 'exec "$lib/node" -- "$lib/dist/src/cli/main.js" "$@"\n'
   writeFileSync(join(directory, 'bin', 'meseta'), launcher + start, { mode: 0o755 })
-  const manual = ['README.md', 'benchmarks/README.md', 'docs']
+  // The manual links to the maps of the source folders.
+  const maps = globSync('{actors,protocol,src}/**/README.md', { cwd: root })
+  const manual = ['README.md', 'benchmarks/README.md', 'docs', ...maps]
   for (const path of ['dist', 'examples', 'package.json', 'LICENSE', ...manual])
     cpSync(join(root, path), join(lib, path), {
       recursive: true,

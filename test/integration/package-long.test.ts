@@ -45,8 +45,10 @@ test(
     ])
       assert.ok(held.has(path), path)
     assert.equal(
-      paths.filter((path) =>
-        /^(test|src|actors|protocol|dist\/(benchmarks|test))\/|\.mjs\.map$/.test(path),
+      paths.filter(
+        (path) =>
+          !path.endsWith('/README.md') &&
+          /^(test|src|actors|protocol|dist\/(benchmarks|test))\/|\.mjs\.map$/.test(path),
       ),
       [],
     )
