@@ -29,7 +29,8 @@ const save = clusterCommand({
   operands: '<file>',
   summary: 'Save the registry of the masters to a file.',
   about:
-    'The registry contains agents, quotas, weights, grants of exclusive offers and maintenance. The file is JSON; "-" means standard output. ' +
+    'The file contains agents, quotas, weights, grants of exclusive offers, maintenance schedules, teams with their members, and access rules. ' +
+    'It is JSON; "-" means standard output. ' +
     'Without a leader, use --node to read the copy of one master.',
   examples: [
     ['meseta registry save registry.json', 'the committed registry'],
