@@ -7123,6 +7123,20 @@ components:
                           type: "string"
                           maxLength: 300
                     maxItems: 6
+                  state:
+                    type: "object"
+                    required:
+                      - "name"
+                      - "problems"
+                    properties:
+                      name:
+                        type: "string"
+                      problems:
+                        type: "object"
+                        additionalProperties:
+                          type: "integer"
+                          minimum: 0
+                          maximum: 4294967295
               leaving:
                 type: "boolean"
     masterCall.REPORT_HEALTH.reply:
@@ -7394,6 +7408,20 @@ components:
                             type: "string"
                             maxLength: 300
                       maxItems: 6
+                    state:
+                      type: "object"
+                      required:
+                        - "name"
+                        - "problems"
+                      properties:
+                        name:
+                          type: "string"
+                        problems:
+                          type: "object"
+                          additionalProperties:
+                            type: "integer"
+                            minimum: 0
+                            maximum: 4294967295
                     age_ms:
                       type: "number"
               verdict:

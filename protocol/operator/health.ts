@@ -10,6 +10,7 @@ import { answered } from '../schemas/calls.ts'
 import { member } from '../schemas/family.ts'
 import { message } from '../schemas/message.ts'
 import { list } from '../schemas/paging.ts'
+import { StateProblems } from '../work/problems.ts'
 import { BackupsView } from './backups.ts'
 
 /** Between two reports of a node. */
@@ -75,7 +76,7 @@ export type ServerView = Static<typeof ServerView>
 
 const HealthReport = Type.Object({
   node: Type.String({ maxLength: 200 }),
-  /** The node's module, `daemon` for a server's daemon, or `host` for the checks of any host. */
+  /** The node's module, `daemon` for a server's daemon, `host` for the checks of any host, or `state`. */
   kind: Type.String(),
   host: Type.String(),
   /** How far its clock is at least ahead of the leader's; negative: behind. */
@@ -84,6 +85,8 @@ const HealthReport = Type.Object({
   logs: Type.Array(LogView),
   server: Type.Optional(ServerView),
   failed_checks: Type.Optional(FailedChecks),
+  /** Only from a node that was started by hand, while its state or its entities have problems. */
+  state: Type.Optional(StateProblems),
 })
 export type HealthReport = Static<typeof HealthReport>
 

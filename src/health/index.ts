@@ -24,6 +24,7 @@ import {
 import { isDown, type LogHealth, type Picture, pictureOf } from './picture.ts'
 import { preemptionProblems } from './preemption.ts'
 import { type Code, type Problem, severities } from './problems.ts'
+import { handStartedProblems } from './reported.ts'
 import { serverProblems } from './servers.ts'
 import { serviceProblems } from './services.ts'
 import { stepsOnAny } from './steps.ts'
@@ -54,6 +55,7 @@ export function judge(facts: Facts): Health {
   const all = [
     ...(facts.verdict ? fromVerdict(facts.verdict, facts) : fromReports(picture, facts)),
     ...serviceProblems(picture, facts),
+    ...handStartedProblems(picture),
   ].sort((a, b) => order.indexOf(a.code) - order.indexOf(b.code))
   const problems = all.filter(({ severity }) => severity !== 'notice')
   return {
@@ -66,9 +68,10 @@ export function judge(facts: Facts): Health {
   }
 }
 
-/** What the leader tells a login that may not read the reports. */
+/** What the leader tells a login that may not read the reports. Others' entities are not its matter. */
 export function verdictOf(facts: Facts): Verdict {
-  return withoutDetails(judge(facts).problems)
+  const reports = facts.reports.filter(({ state }) => state === undefined)
+  return withoutDetails(judge({ ...facts, reports }).problems)
 }
 
 function fromVerdict(verdict: Verdict, { scheduler }: Facts): Problem[] {

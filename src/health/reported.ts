@@ -1,11 +1,17 @@
-/** Puts into words the problems that the nodes of a service report (protocol/work/problems.ts). */
+/** Puts into words the problems that the nodes of a replicated state report (protocol/work/problems.ts). */
 import type { ServiceState } from '../../protocol/work/index.ts'
-import { type NodeProblemCode, nodeProblemCodes } from '../../protocol/work/problems.ts'
+import {
+  type NodeProblemCode,
+  type NodeProblems,
+  nodeProblemCodes,
+  totalProblems,
+} from '../../protocol/work/problems.ts'
 import { counted } from '../base/counted.ts'
+import type { Picture } from './picture.ts'
 import { type Problem, problem } from './problems.ts'
 
 interface Wording {
-  /** Follows "the service NAME". */
+  /** Follows "the service NAME" or "the node NAME". */
   readonly cause: (value: number) => string
   readonly next: (service: string) => string
 }
@@ -62,9 +68,21 @@ const wordings: Readonly<Record<NodeProblemCode, Wording>> = {
 }
 
 export function reportedProblems({ name, problems = {} }: ServiceState): Problem[] {
+  return inWords('service', name, problems)
+}
+
+/** Nodes that were started by hand and share a state count together, under the name of the first. */
+export function handStartedProblems({ reports }: Picture): Problem[] {
+  const states = reports.flatMap(({ state }) => state ?? [])
+  return [...Map.groupBy(states, ({ name }) => name)].flatMap(([name, nodes]) =>
+    inWords('node', name, totalProblems(nodes.map(({ problems }) => problems))),
+  )
+}
+
+function inWords(kind: 'service' | 'node', name: string, problems: NodeProblems): Problem[] {
   return nodeProblemCodes.flatMap((code) => {
     const value = problems[code]
     const { cause, next } = wordings[code]
-    return value ? problem(code, name, `the service ${name} ${cause(value)}`, next(name)) : []
+    return value ? problem(code, name, `the ${kind} ${name} ${cause(value)}`, next(name)) : []
   })
 }

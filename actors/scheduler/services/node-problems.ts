@@ -11,9 +11,8 @@ import { AWAITS_UPDATE } from '../../../protocol/work/entity-versions.ts'
 import {
   labelOfDiscarded,
   NodeProblems,
-  nodeProblemCodes,
-  nodeProblems,
   PROBLEMS_FILE,
+  totalProblems,
 } from '../../../protocol/work/problems.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { readNodeFile } from './node-files.ts'
@@ -24,7 +23,6 @@ import { serviceWorkloads } from './workload.ts'
 
 /** Longer than a request takes to time out. */
 const POLL_MS = 10_000
-const UINT32_MAX = 2 ** 32 - 1
 const checkProblems = checker('problems', NodeProblems)
 
 export function watchNodeProblems(state: ServicesState): void {
@@ -46,15 +44,7 @@ export function watchNodeProblems(state: ServicesState): void {
 
 /** The totals over all instances. Undefined if there are no problems. */
 export function problemsOf(state: ServicesState, service: Service): NodeProblems | undefined {
-  const reports = reportsOf(state, service)
-  if (reports.length === 0) return undefined
-  const totals: NodeProblems = {}
-  for (const code of nodeProblemCodes) {
-    const values = reports.map((report) => report[code] ?? 0)
-    const total =
-      nodeProblems[code] === 'max' ? Math.max(...values) : values.reduce((a, b) => a + b, 0)
-    if (total > 0) totals[code] = Math.min(total, UINT32_MAX)
-  }
+  const totals = totalProblems(reportsOf(state, service))
   return Object.keys(totals).length > 0 ? totals : undefined
 }
 

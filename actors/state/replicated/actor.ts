@@ -8,6 +8,7 @@ import { setup } from 'xstate'
 import { ChangeMembers, Initialize, Positions } from '../../../protocol/log/index.ts'
 import type { Reply } from '../../../protocol/schemas/message.ts'
 import { ListVariables, LocateState, stateMessages } from '../../../protocol/state/index.ts'
+import { GetProblems } from '../../../protocol/work/problems.ts'
 import {
   type ChildSpec,
   type Context,
@@ -94,7 +95,7 @@ interface Keeper {
   isBusy: boolean
 }
 
-const messages = [...stateMessages, LocateState, ReportProblems] as const
+const messages = [...stateMessages, LocateState, ReportProblems, GetProblems] as const
 const meta = { accepts: messages.map(({ name }) => name) }
 
 const machine = setup({
@@ -132,6 +133,8 @@ const behaviour = statechart<Keeper, typeof messages, Args>({
       else cx.reply(answer)
     },
     REPORT_PROBLEMS: (keeper, { problems }) => keeper.problems.update(problems),
+    GET_STATE_PROBLEMS: ({ settings, problems }, _, cx) =>
+      cx.reply({ name: settings.name, problems: problems.current }),
   },
   exited(keeper, { pid: ended, reason }, cx) {
     if (keeper.log === undefined && ended.startsWith(`${LOG_ID}-`)) emptyStore(keeper, cx)

@@ -33,6 +33,10 @@ export class ProblemReport {
     this.#cx = cx
   }
 
+  get current(): Record<string, number> {
+    return { ...this.#problems }
+  }
+
   update(problems: NodeProblems): void {
     for (const [code, value] of Object.entries(problems)) {
       if (value === 0) delete this.#problems[code]

@@ -22,6 +22,7 @@ import {
 import { type Transport, TransportError } from '../../runtime/ports.ts'
 import { directoryKeys } from '../../settings/path-settings.ts'
 import { healthReporter } from './health-reporter.ts'
+import { problemReporter } from './problem-reporter.ts'
 
 export interface HostOptions {
   readonly module: NodeModule
@@ -149,7 +150,11 @@ export async function hostModule(
       kind: module.name,
       cluster,
       ports,
-      children: [...withLoginKey(children, loginKey), ...healthReporter(module.name, children)],
+      children: [
+        ...withLoginKey(children, loginKey),
+        ...healthReporter(module.name, children),
+        ...problemReporter(children, ports.host.env()),
+      ],
       ...(module.supervision && { supervision: module.supervision }),
       tracing: module.tracing,
       lanes: module.lanes ?? [],
