@@ -82,7 +82,7 @@ export function Usage({ of, noun = '' }: { of: Amount | undefined; noun?: string
   if (of === undefined || of.total === 0) return <span class="muted">–</span>
   const isBytes = of.name === 'mem' || of.name === 'disk'
   const [unit, size] = isBytes ? memoryUnit(of.total) : ['', 1]
-  const format = (value: number) => count(Math.round((value / size) * 10) / 10)
+  const format = (value: number) => count(isBytes ? Math.round((value / size) * 10) / 10 : value)
   // A small fraction stays visible.
   const isLittle = isBytes && of.allocated > 0 && of.allocated < size / 10
   return (
@@ -108,11 +108,7 @@ const swatches = { allocated: 'swatch allocated', offered: 'swatch offered', idl
 /** All resources with their numbers; the header explains the colours of the bars. */
 export function Resources({ amounts }: { amounts: readonly Amount[] }) {
   const format = (name: string, value: number) =>
-    name === 'mem' || name === 'disk' ? (
-      <Memory mb={value} />
-    ) : (
-      <Count value={Math.round(value * 10) / 10} />
-    )
+    name === 'mem' || name === 'disk' ? <Memory mb={value} /> : <Count value={value} />
   return (
     <div class="table resources">
       <table aria-label="Resources">
@@ -235,6 +231,8 @@ interface ConfirmProps {
   /** The action that the second click confirms. */
   readonly sure: string
   readonly run: () => Promise<unknown>
+  /** Runs at the first click. It throws Refused if the input is wrong, and nothing is asked then. */
+  readonly check?: () => unknown
   readonly dangerous?: boolean
   readonly disabled?: boolean
   /** For rows of tables. */
@@ -250,12 +248,26 @@ const idle = { step: 'idle', of: '' } as const
 const earliestMs = 500
 const latestMs = 5000
 
-/** A button that asks for confirmation in place. A refusal by the cluster appears next to it. */
+/**
+ * A button that asks for confirmation in place. A refusal appears next to it. In a form, Enter in a
+ * field clicks the first such button.
+ */
 export function Confirm(props: ConfirmProps) {
-  const { children, sure, run, dangerous, disabled = false, small, needs = 'change' } = props
+  const { children, sure, run, check, dangerous, disabled = false, small, needs = 'change' } = props
   const [{ step, of }, setState] = useState<{ step: ConfirmStep; of: Child }>(idle)
   const [refused, setRefused] = useState<Refused>()
   const asked = useRef(0)
+  const button = useRef<HTMLButtonElement>(null)
+  // A question or a refusal is about the values that the form had then.
+  useEffect(() => {
+    const form = button.current?.form
+    const reset = () => {
+      setRefused(undefined)
+      setState((state) => (state.step === 'busy' ? state : idle))
+    }
+    form?.addEventListener('input', reset)
+    return () => form?.removeEventListener('input', reset)
+  }, [])
   useEffect(() => {
     if (step !== 'asking' && step !== 'done') return
     const timer = setTimeout(() => setState(idle), latestMs)
@@ -265,31 +277,39 @@ export function Confirm(props: ConfirmProps) {
   // If the page replaces the button, a confirmation for one must not apply to the other.
   const shown = of === children ? step : 'idle'
   const setStep = (next: ConfirmStep) => setState({ step: next, of: children })
-  const click = async () => {
+  const advance = async () => {
     if (shown === 'idle') {
+      check?.()
       asked.current = performance.now()
       setRefused(undefined)
       setStep('asking')
+      button.current?.focus()
     } else if (shown === 'asking' && performance.now() - asked.current > earliestMs) {
       setStep('busy')
-      try {
-        await run()
-        setStep('done')
-      } catch (error) {
-        setRefused(error instanceof Refused ? error : new Refused(String(error), '', ''))
-        setStep('idle')
-      }
+      await run()
+      setStep('done')
     }
+  }
+  const click = () =>
+    advance().catch((error) => {
+      setRefused(error instanceof Refused ? error : new Refused(String(error), '', ''))
+      setStep('idle')
+    })
+  const press = (event: KeyboardEvent) => {
+    if (event.key === 'Escape') setStep('idle')
+    // Holding Enter down must not answer the question that it has raised.
+    if (event.key === 'Enter' && event.repeat) event.preventDefault()
   }
   const words = { idle: children, asking: sure, busy: 'Asking …', done: 'Done' }
   return (
     <span class="confirm">
       <button
-        type="button"
+        ref={button}
+        type="submit"
         class={`button${small ? ' small' : ''}${dangerous ? ' bad' : ''}${shown === 'asking' ? ' sure' : ''}`}
         disabled={shown === 'busy' || (disabled && shown === 'idle')}
         onClick={click}
-        onKeyDown={({ key }) => key === 'Escape' && setStep('idle')}
+        onKeyDown={press}
       >
         {words[shown]}
       </button>
@@ -300,6 +320,23 @@ export function Confirm(props: ConfirmProps) {
       )}
     </span>
   )
+}
+
+/** The first items of a list, and a button that shows the others, if there are any. */
+export function useFirst<Item>(items: readonly Item[], shownMax: number) {
+  const [isWhole, setWhole] = useState(false)
+  const others = items.length - shownMax
+  const more = others > 0 && (
+    <button
+      type="button"
+      class="button small"
+      aria-expanded={isWhole}
+      onClick={() => setWhole(!isWhole)}
+    >
+      {isWhole ? 'Show fewer' : `Show ${count(others)} more`}
+    </button>
+  )
+  return { shown: isWhole ? items : items.slice(0, shownMax), more }
 }
 
 export function EmptyState({ children }: { children: Child }) {

@@ -5,6 +5,11 @@ type InputProps<Value> = JSX.IntrinsicElements['input'] & { readonly change: (to
 /** `look` is the class of the label. */
 type LabelledProps<Value> = InputProps<Value> & { readonly label: string; readonly look?: string }
 
+/** Fields with a `Confirm` button, which checks and sends them. */
+export function Form(attributes: JSX.IntrinsicElements['form']) {
+  return <form novalidate {...attributes} onSubmit={(event) => event.preventDefault()} />
+}
+
 export function Field({ change, ...attributes }: InputProps<string>) {
   return <input class="field" {...attributes} onInput={(event) => change(valueIn(event))} />
 }

@@ -24,6 +24,13 @@ export function quotaTexts({ quota }: RoleRow): QuotaTexts {
   return { guarantees: texts('guarantees'), limits: texts('limits') }
 }
 
+/** The quota of a role, as UPDATE_QUOTA takes it. */
+export function quotaConfig({ name, quota }: Pick<RoleRow, 'name' | 'quota'>) {
+  const scalars = (kind: Kind) =>
+    Object.fromEntries(Object.entries(quota[kind]).map(([of, value]) => [of, { value }]))
+  return { role: name, guarantees: scalars('guarantees'), limits: scalars('limits') }
+}
+
 /**
  * The configuration to send; undefined if no field was changed. It replaces the whole quota, so the
  * changes are merged into the present one, which others may have changed since.
@@ -37,17 +44,27 @@ export function changedQuota(role: RoleRow, before: QuotaTexts, after: QuotaText
       if (text.trim() === (before[kind][name] ?? '')) continue
       isChanged = true
       if (text.trim() === '') amounts.delete(name)
-      else amounts.set(name, numberIn(text))
+      else amounts.set(name, amountIn(text))
     }
-    return Object.fromEntries([...amounts].map(([name, value]) => [name, { value }]))
+    return Object.fromEntries(amounts)
   }
-  const config = { role: role.name, guarantees: merged('guarantees'), limits: merged('limits') }
-  return isChanged ? config : undefined
+  const quota = { guarantees: merged('guarantees'), limits: merged('limits') }
+  return isChanged ? quotaConfig({ name: role.name, quota }) : undefined
 }
 
-/** @throws Refused */
-export function numberIn(text: string): number {
-  const value = text.trim() === '' ? Number.NaN : Number(text)
+/**
+ * The weight to send; undefined if its field was not changed.
+ * @throws Refused
+ */
+export function changedWeight(before: string, after: string): number | undefined {
+  if (after.trim() === before) return undefined
+  const weight = Number(after)
+  if (Number.isFinite(weight) && weight > 0) return weight
+  throw new Refused('The weight must be a number above 0.', 'The default is 1.', '')
+}
+
+function amountIn(text: string): number {
+  const value = Number(text)
   if (Number.isFinite(value) && value >= 0) return value
   throw new Refused(`"${text}" is not an amount.`, 'Enter a number such as 1.5.', '')
 }

@@ -6,6 +6,7 @@ import { State } from '../marks.tsx'
 import { type Column, Table } from '../table.tsx'
 import { Time, Took, Until } from '../times.tsx'
 import type { JobView, RunRow } from '../view-models/index.ts'
+import { RemoveWorkload } from './remove-workload.tsx'
 import { Used } from './used.tsx'
 
 function Tasks({ run: { progress } }: { run: RunRow }) {
@@ -42,7 +43,7 @@ const columnsOf = (name: string): readonly Column<RunRow>[] => [
   {
     title: 'Output',
     look: 'cell line',
-    cell: ({ tasks, progress }) => (
+    cell: ({ number, tasks, progress }) => (
       <>
         {tasks.map(({ id, index, link, failedOn }) => (
           <span key={id}>
@@ -53,6 +54,11 @@ const columnsOf = (name: string): readonly Column<RunRow>[] => [
           </span>
         ))}
         {tasks.length === 0 && <span class="muted">–</span>}
+        {tasks.length > 0 && progress.count > tasks.length && (
+          <span class="muted" title={`meseta job tasks ${name} ${number}`}>
+            of {count(progress.count)}
+          </span>
+        )}
       </>
     ),
   },
@@ -88,6 +94,19 @@ const columnsOf = (name: string): readonly Column<RunRow>[] => [
   },
 ]
 
+/** A pause keeps the trigger from creating runs. It does not hold the runs that exist. */
+function Pause({ job: { name, paused, waiting } }: { job: JobView }) {
+  const pause = `Yes, suspend the schedule${waiting > 0 ? '; waiting runs still start' : ''}`
+  return (
+    <Confirm
+      sure={paused ? 'Yes, run it on schedule again' : pause}
+      run={() => callScheduler('PAUSE_JOB', { name, paused: !paused })}
+    >
+      {paused ? 'Resume' : 'Pause'}
+    </Confirm>
+  )
+}
+
 export function JobPage({ view }: { view: JobView }) {
   const { name, paused, trigger, next, last, upcoming, runs, owner, running, waiting, waitsFor } =
     view
@@ -95,6 +114,8 @@ export function JobPage({ view }: { view: JobView }) {
   const measured = runs.find(({ used }) => used !== undefined)
   const failed = runs.find(({ progress }) => progress.count > 1 && progress.failed > 0)
   const commands = [`meseta job logs ${name}`]
+  const wide = runs.find(({ tasks, progress }) => progress.count > Math.max(1, tasks.length))
+  if (wide) commands.push(`meseta job tasks ${name} ${wide.number}`)
   if (failed) commands.push(`meseta job tasks ${name} ${failed.number} --state failed`)
   return (
     <>
@@ -107,19 +128,8 @@ export function JobPage({ view }: { view: JobView }) {
             <Confirm sure="Yes, run it now" run={() => callScheduler('START_JOB', { name })}>
               Start
             </Confirm>
-            <Confirm
-              sure={paused ? 'Yes, run it on schedule again' : 'Yes, suspend the schedule'}
-              run={() => callScheduler('PAUSE_JOB', { name, paused: !paused })}
-            >
-              {paused ? 'Resume' : 'Pause'}
-            </Confirm>
-            <Confirm
-              dangerous
-              sure={`Yes, end its runs and delete ${name}`}
-              run={() => callScheduler('REMOVE_JOB', { name })}
-            >
-              Remove …
-            </Confirm>
+            {(trigger !== undefined || paused) && <Pause job={view} />}
+            <RemoveWorkload kind="job" name={name} ends="its runs" />
           </>
         }
       >

@@ -1,7 +1,7 @@
 import { useState } from 'hono/jsx/dom'
-import { ask, call } from '../calls.ts'
-import { Command, Confirm, EmptyState, PageHeader } from '../components.tsx'
-import { LabelledField } from '../fields.tsx'
+import { ask, call, Refused } from '../calls.ts'
+import { Command, Confirm, EmptyState, PageHeader, useFirst } from '../components.tsx'
+import { Form, LabelledField } from '../fields.tsx'
 import { clockTime, duration, exactTime, plural, time } from '../format.ts'
 import { now, useNow } from '../live.ts'
 import { href } from '../location.ts'
@@ -27,7 +27,8 @@ function ticksOf(from: number, to: number): number[] {
   )
 }
 
-export function MaintenancePage({ view: { windows } }: { view: MaintenanceView }) {
+export function MaintenancePage({ view }: { view: MaintenanceView }) {
+  const { windows } = view
   const [planning, setPlanning] = useState(false)
   const nowMs = useNow(10_000)
   const mayPlan = may('change') && may('update_maintenance_schedules')
@@ -53,7 +54,7 @@ export function MaintenancePage({ view: { windows } }: { view: MaintenanceView }
           ? 'No maintenance is planned'
           : `${plural(windows.length, 'window')}, ${under} under way`}
       </PageHeader>
-      {planning && <Plan close={() => setPlanning(false)} />}
+      {planning && <Plan view={view} close={() => setPlanning(false)} />}
       {windows.length === 0 ? (
         <EmptyState>
           <p>
@@ -79,6 +80,7 @@ export function MaintenancePage({ view: { windows } }: { view: MaintenanceView }
             <WindowRow
               key={`${window.begin} ${window.hosts[0]}`}
               window={window}
+              withAgent={view.hosts}
               at={at}
               ticks={ticks}
               nowMs={nowMs}
@@ -92,28 +94,35 @@ export function MaintenancePage({ view: { windows } }: { view: MaintenanceView }
 
 interface WindowRowProps {
   readonly window: Window
+  readonly withAgent: readonly string[]
   readonly at: (ms: number) => string
   readonly ticks: readonly number[]
   readonly nowMs: number
 }
 
-function WindowRow({ window, at, ticks, nowMs }: WindowRowProps) {
+function WindowRow({ window, withAgent, at, ticks, nowMs }: WindowRowProps) {
   const { hosts, begin, end, down, answers } = window
   const machines = hosts.map((hostname) => ({ hostname }))
   const isDown = down.length > 0
   const left = at(begin)
+  const { shown, more } = useFirst(hosts, hostsShown)
   const words = { ACCEPT: 'accepts', DECLINE: 'declines', UNKNOWN: 'has not answered' }
   return (
     <div class="window">
       <div>
-        {hosts.slice(0, hostsShown).map((host) => (
-          <a key={host} href={href('agents', host)}>
-            {host}{' '}
-          </a>
-        ))}
-        {hosts.length > hostsShown && (
-          <span class="muted">and {hosts.length - hostsShown} more</span>
-        )}
+        {shown.map((host) => {
+          const known = findHost(host, withAgent)
+          return known === undefined ? (
+            <span key={host}>
+              {host} <span class="muted">(no agent)</span>{' '}
+            </span>
+          ) : (
+            <a key={host} href={href('agents', known)}>
+              {host}{' '}
+            </a>
+          )
+        })}
+        {more}
         <p class="small muted" title={exactTime(begin)}>
           {time(begin, nowMs)}
           {end === undefined ? ', without end' : `, for ${duration(end - begin)}`}
@@ -169,6 +178,11 @@ function WindowRow({ window, at, ticks, nowMs }: WindowRowProps) {
   )
 }
 
+/** The master ignores the case of host names. */
+function findHost(name: string, hosts: readonly string[]): string | undefined {
+  return hosts.find((host) => host.toLowerCase() === name.toLowerCase())
+}
+
 interface Schedule {
   readonly schedule: {
     readonly windows?: ReadonlyArray<{ readonly machine_ids: ReadonlyArray<{ hostname?: string }> }>
@@ -181,7 +195,7 @@ interface Schedule {
  */
 async function changePlan(hosts: readonly string[], unavailability?: object): Promise<void> {
   const { schedule } = await ask<Schedule>('GET_MAINTENANCE_SCHEDULE')
-  const isOther = ({ hostname = '' }) => !hosts.includes(hostname)
+  const isOther = ({ hostname = '' }) => findHost(hostname, hosts) === undefined
   const windows: object[] = (schedule.windows ?? [])
     .map((window) => ({ ...window, machine_ids: window.machine_ids.filter(isOther) }))
     .filter(({ machine_ids }) => machine_ids.length > 0)
@@ -191,17 +205,44 @@ async function changePlan(hosts: readonly string[], unavailability?: object): Pr
   await call('UPDATE_MAINTENANCE_SCHEDULE', { schedule: { windows } })
 }
 
-function Plan({ close }: { close: () => void }) {
+/** Calls have times in nanoseconds and in 64 bits, so a window cannot lie centuries ahead. */
+const hoursMax = 100_000
+
+/** NaN unless the text is a number from 0 to `hoursMax`. An empty field does not mean 0. */
+function hoursIn(text: string): number {
+  const hours = text.trim() === '' ? Number.NaN : Number(text)
+  return hours >= 0 && hours <= hoursMax ? hours : Number.NaN
+}
+
+/** @throws Refused unless each host has an agent, or is scheduled already */
+function checkHosts(hosts: readonly string[], view: MaintenanceView): void {
+  if (hosts.length === 0) throw new Refused('Enter the names of the hosts.', '', '')
+  const known = [...view.hosts, ...view.windows.flatMap((window) => window.hosts)]
+  const unknown = hosts.find((host) => findHost(host, known) === undefined)
+  if (unknown === undefined) return
+  const advice = 'Check the name. For a host that joins later, use "meseta maintenance schedule".'
+  throw new Refused(`No agent runs on a host called ${unknown}.`, advice, '')
+}
+
+function Plan({ view, close }: { view: MaintenanceView; close: () => void }) {
   const [text, setText] = useState('')
   const [pause, setPause] = useState('2')
   const [length, setLength] = useState('1')
   const hosts = [...new Set(text.split(/[\s,]+/).filter(Boolean))]
-  const isWhole = hosts.length > 0 && Number(pause) >= 0 && Number(length) > 0
+  const pauseMs = hoursIn(pause) * hourMs
+  const lengthMs = hoursIn(length) * hourMs
+  const when = pauseMs > 0 ? `by ${time(now() + pauseMs, now())}` : 'now'
+  const check = () => {
+    checkHosts(hosts, view)
+    if (!(pauseMs >= 0))
+      throw new Refused('Enter the hours until it starts.', 'With 0, tasks move at once.', '')
+    if (!(lengthMs > 0)) throw new Refused('Enter how many hours it lasts.', '', '')
+  }
   const plan = async () => {
     const nanoseconds = (ms: number) => ({ nanoseconds: Math.round(ms) * 1e6 })
     await changePlan(hosts, {
-      start: nanoseconds(now() + Number(pause) * hourMs),
-      duration: nanoseconds(Number(length) * hourMs),
+      start: nanoseconds(now() + pauseMs),
+      duration: nanoseconds(lengthMs),
     })
     close()
   }
@@ -210,7 +251,7 @@ function Plan({ close }: { close: () => void }) {
     ['Lasts (hours)', length, setLength],
   ] as const
   return (
-    <form class="panel" onSubmit={(event) => event.preventDefault()}>
+    <Form class="panel">
       <h2>Schedule maintenance</h2>
       <LabelledField
         look="wide"
@@ -232,8 +273,8 @@ function Plan({ close }: { close: () => void }) {
       ))}
       <p class="actions">
         <Confirm
-          disabled={!isWhole}
-          sure={`Yes, ask frameworks to give back ${plural(hosts.length, 'machine')}`}
+          sure={`Yes, ask frameworks to give back ${plural(hosts.length, 'machine')} ${when}`}
+          check={check}
           run={plan}
         >
           Schedule
@@ -242,6 +283,6 @@ function Plan({ close }: { close: () => void }) {
           Close
         </button>
       </p>
-    </form>
+    </Form>
   )
 }

@@ -1,6 +1,6 @@
 import type { Child } from 'hono/jsx'
 import { Charts } from '../chart.tsx'
-import { Command, PageHeader, type PageProps, Resources, Share } from '../components.tsx'
+import { Command, PageHeader, type PageProps, Resources, Share, useFirst } from '../components.tsx'
 import { count, stateLabel } from '../format.ts'
 import { href } from '../location.ts'
 import { Icon, MarkOf } from '../marks.tsx'
@@ -11,7 +11,16 @@ import type { Alert, EventRow, OverviewView } from '../view-models/index.ts'
 export function OverviewPage({ view, frame }: PageProps<OverviewView>) {
   const { elected, version, masters, resources, series, matters, frameworks, events } = view
   const master = frame?.leader
-  if (frame && Object.keys(frame.agents).length === 0) return <Empty master={master} />
+  if (frame && Object.keys(frame.agents).length === 0) {
+    // Entities need no agent. That there is none, the page says by itself.
+    const others = matters.filter(({ link }) => link !== '/agents')
+    return (
+      <>
+        {others.length > 0 && <Alerts alerts={others} />}
+        <Empty master={master} />
+      </>
+    )
+  }
   return (
     <>
       <PageHeader title="Overview">
@@ -55,21 +64,16 @@ export function OverviewPage({ view, frame }: PageProps<OverviewView>) {
       )}
       <div class="halves section">
         <div>
-          <section class="list">
-            <h2>Needs attention</h2>
-            <ul>
-              {matters.map((alert) => (
-                <AlertRow key={alert.link + alert.text} alert={alert} />
-              ))}
-              {matters.length === 0 && <li class="muted">No problems.</li>}
-            </ul>
-          </section>
+          <Alerts alerts={matters} />
           {frameworks.length > 0 && (
             <section class="list section">
               <div class="heading">
                 <h2>Largest frameworks</h2>
                 <span class="gap" />
                 <span class="small muted">share of the cluster</span>
+                <a class="link small" href="#/frameworks">
+                  All frameworks
+                </a>
               </div>
               <ul>
                 {frameworks.map(({ id, name, share }) => (
@@ -137,6 +141,24 @@ function Figures({ title, counts, always, link }: FiguresProps) {
             </li>
           )
         })}
+      </ul>
+    </section>
+  )
+}
+
+const alertsShown = 8
+
+function Alerts({ alerts }: { alerts: readonly Alert[] }) {
+  const { shown, more } = useFirst(alerts, alertsShown)
+  return (
+    <section class="list">
+      <h2>Needs attention</h2>
+      <ul>
+        {shown.map((alert) => (
+          <AlertRow key={alert.link + alert.text} alert={alert} />
+        ))}
+        {alerts.length === 0 && <li class="muted">No problems.</li>}
+        {more && <li>{more}</li>}
       </ul>
     </section>
   )

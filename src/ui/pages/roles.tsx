@@ -10,6 +10,9 @@ import { RoleShares } from './role-shares.tsx'
 
 type Amount = RoleRow['amounts'][number]
 
+/** The master keeps amounts to three decimal places, and a setting must read as it was entered. */
+const exact = new Intl.NumberFormat('en-US', { maximumFractionDigits: 3 })
+
 /**
  * Allocated and offered resources relative to guarantee and limit or, without a limit, to the
  * cluster.
@@ -19,7 +22,7 @@ function Quota({ of }: { of: Amount | undefined }) {
   const { name, total, allocated, offered, guarantee, limit } = of
   const isSize = name === 'mem' || name === 'disk'
   const [unit, size] = isSize ? memoryUnit(limit ?? total) : ['', 1]
-  const format = (value: number) => count(Math.round((value / size) * 10) / 10)
+  const format = (value: number) => (isSize ? count(value / size) : exact.format(value))
   const whole = limit ?? total
   const part = (value: number) => `${whole > 0 ? Math.min(100, (100 * value) / whole) : 0}%`
   return (
@@ -70,7 +73,7 @@ export function RolesPage({ view, location }: PageProps<RolesView>) {
     ...(['disk', 'gpus'] as const)
       .filter((name) => view.rows.some((row) => of(row, name)))
       .map((name) => quota(name, 'quotas lesser')),
-    { title: 'Weight', look: 'number minor', cell: ({ weight }) => count(weight) },
+    { title: 'Weight', look: 'number minor', cell: ({ weight }) => exact.format(weight) },
     {
       title: 'Frameworks',
       look: 'number minor',
@@ -88,14 +91,32 @@ export function RolesPage({ view, location }: PageProps<RolesView>) {
         ),
     },
   ]
-  const chosen = view.rows.find(({ name }) => name === edited)
+  const { unused } = view
+  const chosen = [...view.rows, unused].find((row) => row?.name === edited)
   return (
     <>
-      <PageHeader title="Roles">
+      <PageHeader
+        title="Roles"
+        actions={
+          unused &&
+          may('change') && (
+            <button type="button" class="button" onClick={() => setEdited(unused.name)}>
+              Add a role …
+            </button>
+          )
+        }
+      >
         {plural(view.rows.length, 'role')}, {limited.length === 0 ? 'none' : count(limited.length)}{' '}
         with a limit
       </PageHeader>
-      {chosen && <RoleForm key={edited} role={chosen} close={() => setEdited(undefined)} />}
+      {chosen && (
+        <RoleForm
+          key={edited}
+          role={chosen}
+          listed={view.rows}
+          close={() => setEdited(undefined)}
+        />
+      )}
       <RoleShares chart={view.shares} location={location} />
       {view.rows.length > 0 ? (
         <Table label="Roles" columns={columns} rows={view.rows} keyOf={({ name }) => name} />

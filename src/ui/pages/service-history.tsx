@@ -1,7 +1,7 @@
 /** The parts of a service's page that show its past. */
 
 import { callScheduler } from '../calls.ts'
-import { Confirm } from '../components.tsx'
+import { Confirm, useFirst } from '../components.tsx'
 import { count, plural } from '../format.ts'
 import { agentColumn, type Column, Table } from '../table.tsx'
 import { Time } from '../times.tsx'
@@ -103,11 +103,12 @@ const versionsShown = 8
 /** The stored versions, each with a button to revert to it. */
 export function Versions(props: { name: string; current: number; rows: readonly VersionRow[] }) {
   const { name, current, rows } = props
+  const { shown, more } = useFirst(rows, versionsShown)
   return (
     <section class="list">
       <h2>Versions</h2>
       <ul>
-        {rows.slice(0, versionsShown).map(({ number, created, author, outcome, fields }) => (
+        {shown.map(({ number, created, author, outcome, fields }) => (
           <li key={number}>
             <b>{number}</b>
             <span class="muted">
@@ -130,6 +131,7 @@ export function Versions(props: { name: string; current: number; rows: readonly 
           </li>
         ))}
       </ul>
+      {more}
     </section>
   )
 }

@@ -1,7 +1,7 @@
 import { useState } from 'hono/jsx/dom'
-import { callScheduler } from '../calls.ts'
+import { callScheduler, Refused } from '../calls.ts'
 import { Confirm, Facts, factsOf, InTerminal, PageHeader } from '../components.tsx'
-import { Field } from '../fields.tsx'
+import { Field, Form } from '../fields.tsx'
 import { count, plural, sentence, stateLabel } from '../format.ts'
 import { href } from '../location.ts'
 import { State } from '../marks.tsx'
@@ -10,6 +10,7 @@ import { agentColumn, type Column, Table } from '../table.tsx'
 import { Age, Time } from '../times.tsx'
 import type { InstanceRow, ServiceView } from '../view-models/index.ts'
 import { FailedChecks } from './failed-checks.tsx'
+import { RemoveWorkload } from './remove-workload.tsx'
 import { Completions, Failures, FormerFailures, Versions } from './service-history.tsx'
 import { TrafficShares } from './traffic.tsx'
 
@@ -88,13 +89,11 @@ export function ServicePage({ view }: { view: ServiceView }) {
                 Revert
               </Confirm>
             )}
-            <Confirm
-              dangerous
-              sure={`Yes, end ${plural(instances.length, 'instance')} and delete ${name}`}
-              run={() => callScheduler('REMOVE_SERVICE', { name })}
-            >
-              Remove …
-            </Confirm>
+            <RemoveWorkload
+              kind="service"
+              name={name}
+              ends={plural(instances.length, 'instance')}
+            />
           </>
         }
       >
@@ -188,9 +187,13 @@ function Scale({ name, present }: { name: string; present: number }) {
   const [typed, setTyped] = useState<string>()
   const wanted = Number(typed ?? present)
   const isCount = typed !== '' && Number.isInteger(wanted) && wanted >= 0 && wanted <= instancesMax
+  const check = () => {
+    if (!isCount)
+      throw new Refused(`Enter a whole number from 0 to ${count(instancesMax)}.`, '', '')
+  }
   if (!may('change')) return null
   return (
-    <span class="scale-to">
+    <Form class="scale-to">
       <Field
         type="number"
         min="0"
@@ -200,7 +203,8 @@ function Scale({ name, present }: { name: string; present: number }) {
         change={setTyped}
       />
       <Confirm
-        disabled={!isCount || wanted === present}
+        disabled={isCount && wanted === present}
+        check={check}
         sure={wanted === 0 ? 'Yes, suspend it' : `Yes, run ${plural(wanted, 'instance')}`}
         run={async () => {
           await callScheduler('SCALE_SERVICE', { name, count: wanted })
@@ -209,6 +213,6 @@ function Scale({ name, present }: { name: string; present: number }) {
       >
         Scale
       </Confirm>
-    </span>
+    </Form>
   )
 }

@@ -3,7 +3,7 @@
 import { useState } from 'hono/jsx/dom'
 import { callScheduler } from '../calls.ts'
 import { Confirm } from '../components.tsx'
-import { Field } from '../fields.tsx'
+import { Field, Form } from '../fields.tsx'
 import { count } from '../format.ts'
 import { may } from '../permissions.ts'
 import type { Traffic } from '../view-models/index.ts'
@@ -29,7 +29,7 @@ export function TrafficShares({ name, traffic }: { name: string; traffic: Traffi
       ))}
       {shares.length === 0 && <p class="muted">No instance receives traffic.</p>}
       {shares.length > 1 && (
-        <>
+        <Form>
           <ul>
             {shares.map(({ version, percent }) => (
               <li key={version}>
@@ -63,7 +63,7 @@ export function TrafficShares({ name, traffic }: { name: string; traffic: Traffi
               Even
             </Confirm>
           </p>
-        </>
+        </Form>
       )}
     </section>
   )

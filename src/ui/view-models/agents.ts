@@ -86,6 +86,8 @@ export interface AgentView extends AgentRow {
 
 export interface MaintenanceView {
   readonly page: 'maintenance'
+  /** The hosts that have an agent. */
+  readonly hosts: readonly string[]
   readonly windows: readonly {
     readonly hosts: readonly string[]
     readonly begin: number

@@ -120,5 +120,7 @@ export interface RoleRow {
 export interface RolesView {
   readonly page: 'roles'
   readonly rows: readonly RoleRow[]
+  /** A role that is not in use, with an empty name. Absent if the login may not add roles. */
+  readonly unused?: RoleRow
   readonly shares: ShareChart
 }

@@ -1,7 +1,7 @@
 /** Problems that need attention, for the overview. */
 
 import { needsAttention } from '../../../../protocol/work/index.ts'
-import { nodeProblemCodes } from '../../../../protocol/work/problems.ts'
+import { nodeProblemCodes, nodeProblems } from '../../../../protocol/work/problems.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import type { Code, Problem } from '../../../../src/health/index.ts'
 import { lacksInstances, shownState } from '../../../../src/health/service-state.ts'
@@ -17,12 +17,12 @@ import type { Page } from './sources.ts'
 /** Less than the time that the cache of views gives a page. */
 const healthMs = 1500
 
-const alertsMax = 8
+const alertsMax = 200
 
 /** The worst first. */
 export async function listAlerts({ contents, context, now }: Page): Promise<Alert[]> {
   const health = await readHealth(context, healthMs)
-  const alerts = health.problems.map(problemAlert)
+  const alerts = health.problems.map((problem) => problemAlert(problem, health))
   for (const framework of contents.frameworks.values()) {
     const { id, name } = framework.framework_info
     if (framework.connected) continue
@@ -31,7 +31,10 @@ export async function listAlerts({ contents, context, now }: Page): Promise<Aler
   }
   alerts.push(...workloadAlerts(health))
   alerts.push(...taskFailureAlerts(contents, now()), ...inactiveAgentAlerts(contents))
-  return alerts.slice(0, alertsMax)
+  if (alerts.length <= alertsMax) return alerts
+  const name = `${alerts.length - alertsMax} more problems`
+  const text = 'are on the pages of services, jobs and frameworks'
+  return [...alerts.slice(0, alertsMax), { state: 'failing', name, text, link: '/services' }]
 }
 
 const pages: Readonly<Partial<Record<Code, string>>> = {
@@ -53,9 +56,12 @@ const pages: Readonly<Partial<Record<Code, string>>> = {
   'agent-unreachable': '/agents?state=unreachable',
 }
 
-function problemAlert({ code, subject, severity, cause, next }: Problem): Alert {
+function problemAlert({ code, subject, severity, cause, next }: Problem, work: Work): Alert {
   const state = severity === 'critical' ? 'unreachable' : 'disconnected'
-  const page = subject && code.startsWith('entities-') ? link('entities', subject) : pages[code]
+  // A node that was started by hand has no page but the one of its entities.
+  const isByHand = code in nodeProblems && !work.services?.some(({ name }) => name === subject)
+  const isOfEntities = isByHand || code.startsWith('entities-')
+  const page = subject && isOfEntities ? link('entities', subject) : pages[code]
   return { state, name: '', text: cause, next, link: page ?? '/log' }
 }
 
@@ -106,7 +112,6 @@ function inactiveAgentAlerts({ agents }: Contents): Alert[] {
 }
 
 const failureMs = 15 * 60_000
-const failuresShown = 4
 
 /** Frameworks with recently failed tasks, newest first. */
 function taskFailureAlerts(contents: Contents, nowMs: number): Alert[] {
@@ -120,7 +125,6 @@ function taskFailureAlerts(contents: Contents, nowMs: number): Alert[] {
   }
   return [...failures]
     .sort(([, left], [, right]) => right.at - left.at)
-    .slice(0, failuresShown)
     .map(([id, { count, at }]) => ({
       state: 'TASK_FAILED',
       name: frameworkName(id, contents),

@@ -6,6 +6,7 @@ import {
   GetOffers,
   GetRoles,
 } from '../../../../protocol/operator/index.ts'
+import type { Role } from '../../../../protocol/v1/index.ts'
 import type { ValueScalar } from '../../../../protocol/v1/resources.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import type {
@@ -86,9 +87,9 @@ export async function rolesView(page: Page): Promise<RolesView> {
   const { contents, context, history, now } = page
   const { get_roles } = await context.reads.read(GetRoles)
   const { total } = clusterSums(contents)
-  const rows = (get_roles.roles ?? []).map((role): RoleRow => {
+  const rowOf = (role: Role): RoleRow => {
     const { name, weight, frameworks = [], quota } = role
-    const value = (scalars: Scalars, of: string) => scalars?.[of] && rounded(scalars[of].value)
+    const value = (scalars: Scalars, of: string) => scalars?.[of]?.value
     const values = (scalars: Scalars = {}) =>
       Object.fromEntries(Object.entries(scalars).map(([of, each]) => [of, each.value]))
     const mayChange =
@@ -113,10 +114,12 @@ export async function rolesView(page: Page): Promise<RolesView> {
         })),
       quota: { guarantees: values(quota?.guarantees), limits: values(quota?.limits) },
     }
-  })
+  }
+  const mayAdd = allows(context, 'update_quotas', '*')
   return {
     page: 'roles',
-    rows: rows.sort((left, right) => byText(left.name, right.name)),
+    rows: (get_roles.roles ?? []).map(rowOf).sort((left, right) => byText(left.name, right.name)),
+    ...(mayAdd && { unused: rowOf({ name: '', weight: 1 }) }),
     shares: shareChart(page, history, now()),
   }
 }
@@ -151,8 +154,10 @@ export async function maintenanceView({ contents, context }: Page): Promise<Main
       ...defined({ end: duration === undefined ? undefined : begin + duration / 1e6 }),
     }
   })
+  const hosts = new Set(contents.agents.values().map(({ agent_info }) => agent_info.hostname))
   return {
     page: 'maintenance',
+    hosts: [...hosts].sort(byText),
     windows: windows.sort((left, right) => left.begin - right.begin),
   }
 }

@@ -35,7 +35,7 @@ import type {
 import type { ServiceDocument } from '../../../../src/workloads/spec.ts'
 import { suspectTasks } from '../../../../src/workloads/unhealthy-tasks.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
-import { ignoring } from '../../http/responses.ts'
+import { CallRefused, ignoring } from '../../http/responses.ts'
 import type { Contents } from '../../mirror/index.ts'
 import { searchText, textFilter } from '../pagination.ts'
 import { rounded } from '../rows.ts'
@@ -47,8 +47,6 @@ import type { Page, ViewSources } from './sources.ts'
 import { factsOf } from './workload-facts.ts'
 
 const withoutScheduler = ignoring('NO_RESPONDERS')
-/** The name in an address may be any text. */
-const ifGone = ignoring('NO_RESPONDERS', 'NOT_FOUND', 'INVALID_MESSAGE')
 
 export interface Workloads {
   readonly services: readonly ServiceState[]
@@ -113,20 +111,23 @@ function serviceRow(service: ServiceState): ServiceRow {
 }
 
 /** `/services/NAME` */
-export async function serviceView(page: Page): Promise<ServiceView | MissingView> {
+export function serviceView(page: Page): Promise<ServiceView | MissingView> {
+  return readService(page).catch((error) => missing('service', page, error))
+}
+
+async function readService(page: Page): Promise<ServiceView> {
   const { path, contents, context } = page
   const name = path[1] ?? ''
   const [answer, running, routed] = await Promise.all([
-    askScheduler(GetService, { get_service: { name } }, context).catch(ifGone),
-    askScheduler(GetInstances, { get_instances: { name } }, context).catch(ifGone),
-    askScheduler(GetRoutes, { for_proxy: false }, context).catch(ifGone),
+    askScheduler(GetService, { get_service: { name } }, context),
+    askScheduler(GetInstances, { get_instances: { name } }, context),
+    askScheduler(GetRoutes, { for_proxy: false }, context),
   ])
-  if (answer === undefined || running === undefined) return missing('service', name)
   const { service, document, completed = [], failures = [], access } = answer.get_service
   const { instances } = running.get_instances
   const links = taskLinks(new Set(instances.map(({ task_id }) => task_id)), contents)
   const { outcome } = service
-  const route = routed?.get_routes.routes.find((each) => each.service === name)
+  const route = routed.get_routes.routes.find((each) => each.service === name)
   const current = currentFailures(service, instances, failures)
   const suspects = suspectTasks(document as ServiceDocument, instances, current)
   const [history, checks] = await Promise.all([
@@ -264,10 +265,13 @@ function withWordsForNone(settings: RunSettings): Record<string, unknown> {
 }
 
 /** `/jobs/NAME` */
-export async function jobView({ path, context }: Page): Promise<JobView | MissingView> {
+export function jobView(page: Page): Promise<JobView | MissingView> {
+  return readJob(page).catch((error) => missing('job', page, error))
+}
+
+async function readJob({ path, context }: Page): Promise<JobView> {
   const name = path[1] ?? ''
-  const answer = await askScheduler(GetJob, { get_job: { name } }, context).catch(ifGone)
-  if (answer === undefined) return missing('job', name)
+  const answer = await askScheduler(GetJob, { get_job: { name } }, context)
   const { job, document, next, runs } = answer.get_job
   return {
     page: 'job',
@@ -278,12 +282,18 @@ export async function jobView({ path, context }: Page): Promise<JobView | Missin
   }
 }
 
-function missing(kind: 'service' | 'job', name: string): MissingView {
-  return {
-    page: 'missing',
-    title: `There is no such ${kind}`,
-    text: `${name} may have been removed, or there is no scheduler.`,
-  }
+/** Says why the scheduler has not described a service or job. Throws any other error again. */
+function missing(kind: 'service' | 'job', { path, query }: Page, error: unknown): MissingView {
+  const [, name] = path
+  const view = (title: string, text: string): MissingView => ({ page: 'missing', title, text })
+  const code = error instanceof CallRefused ? error.code : undefined
+  if (code === 'NO_RESPONDERS')
+    return view('No scheduler is running', `The ${kind} ${name} appears when a scheduler answers.`)
+  // The name in an address may be any text.
+  if (code !== 'NOT_FOUND' && code !== 'INVALID_MESSAGE') throw error
+  return query.has('removed')
+    ? view(`The ${kind} ${name} was removed`, 'To bring it back, apply its document again.')
+    : view(`There is no such ${kind}`, `No ${kind} is called ${name}. It may have been removed.`)
 }
 
 /** Addresses of tasks by id, because the scheduler does not name their framework. */
