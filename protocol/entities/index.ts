@@ -163,6 +163,8 @@ export const Stuck = Type.Object({
   /** If it is about one message: the id of that message, and its variable if it has one of its own. */
   message: Type.Optional(Type.String()),
   variable: Type.Optional(Type.String()),
+  /** The entity that has sent the message, unless `reason` names it. */
+  from: Type.Optional(EntityAddress),
 })
 export type Stuck = Static<typeof Stuck>
 export type Trouble = Omit<Stuck, 'to'>
@@ -170,7 +172,11 @@ export type Trouble = Omit<Stuck, 'to'>
 export const ListStuck = message(
   'LIST_STUCK_ENTITIES',
   'A page of what is stuck among the entities of a host, except for given-up messages.',
-  Type.Object({ offset: Count }),
+  Type.Object({
+    offset: Count,
+    /** Only this entity. COMPAT(0.9.0): its hosts list all. */
+    to: Type.Optional(EntityAddress),
+  }),
   Type.Object({
     stuck: Type.Array(Stuck),
     more: Type.Boolean(),

@@ -69,6 +69,8 @@ export const ShowEntity = message(
     /** The paths of its active states, with their parents. */
     active: Type.Array(Type.String()),
     is_done: Type.Boolean(),
+    /** The entities of its type can be listed by state. */
+    is_indexed: Type.Optional(Type.Boolean()),
     /** When it entered those states. */
     since_ms: Type.Optional(Type.Number()),
     /** Its context or state, and its output, as indented JSON. Long texts are cut. */
@@ -94,9 +96,21 @@ export const ShowEntity = message(
   }),
 )
 
+export const GivenUpRow = Type.Object({
+  ...Stuck.properties,
+  /** The name of the message. */
+  event: Type.Optional(Type.String()),
+  /** The row stands for this many further messages to its entity, which were only counted. */
+  unread: Type.Optional(Count),
+})
+export type GivenUpRow = Static<typeof GivenUpRow>
+
 export const ListGivenUp = message(
   'LIST_GIVEN_UP_MESSAGES',
-  'The first given-up messages of a service, without their bodies.',
-  Type.Object({}),
-  Type.Object({ stuck: Type.Array(Stuck), more: Type.Boolean() }),
+  'The given-up messages of a service, without their bodies. Every receiver gets its share of the rows.',
+  Type.Object({
+    /** Only those to this entity. COMPAT(0.9.0): its hosts list the first 50 of all. */
+    to: Type.Optional(EntityAddress),
+  }),
+  Type.Object({ stuck: Type.Array(GivenUpRow), more: Type.Boolean() }),
 )

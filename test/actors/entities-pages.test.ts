@@ -61,12 +61,13 @@ test('a table has pages of ids, a state that is cut if it is long, reminders and
   assert.equal((await show('a/note?q=n6')).listing.entities, last)
 
   await ask('long', Write, 'x'.repeat(100_000))
-  assert.match((await show('a/note/long')).entity.data, /^.{1,51000}shows the rest\.$/s)
+  assert.match((await show('a/note/long')).found.entity.data, /^.{1,51000}shows the rest\.$/s)
   await ask('n10', Write, 'ring')
-  assert.is((await show('a/note/n10')).entity.timers[0].name, 'bell')
+  assert.is((await show('a/note/n10')).found.entity.timers[0].name, 'bell')
   // The idle connection closes meanwhile.
   await w.advance(40_000)
-  const [{ to, kind, reason }] = (await show('a')).stuck.rows
+  const [{ to, causes }] = (await show('a')).stuck.entities
+  const [{ kind, reason }] = causes
   assert.equal([to.id, kind], ['n10', 'given-up'])
   assert.match(reason, 'the bell is broken')
   assert.is((await show('a/note/n11')).stuck.total, 0)
@@ -76,13 +77,13 @@ test('a table has pages of ids, a state that is cut if it is long, reminders and
 test('a page says what is missing, outlasts a node, and ends with the right to see it', async () => {
   const { w, ask, show, nodes, scheduler } = await viewer()
   await ask('n', Write, 'x')
-  assert.match((await show('other')).text, 'no running node of other')
-  assert.match((await show('a/nope')).text, 'are note, and not nope')
-  assert.match((await show('a/note/nope')).text, 'note/nope does not exist')
-  const { node } = (await show('a/note/n')).entity
+  assert.is((await show('other')).title, 'No running node of other hosts entities')
+  assert.is((await show('a/nope')).text, 'The types of a are note.')
+  assert.match((await show('a/note/nope')).found.reason, 'note/nope does not exist')
+  const { node } = (await show('a/note/n')).found.entity
   await w.crash(nodes.get(node))
   await w.advance(15_000)
-  assert.is.not((await show('a/note/n')).entity.node, node)
+  assert.is.not((await show('a/note/n')).found.entity.node, node)
   scheduler.isDenying = true
   await w.advance(1000)
   assert.is((await show('a/note/n')).title, 'You may not see this page')
@@ -101,13 +102,13 @@ test('nodes that were started by hand have pages too, for those who may run anyt
     { name: 'hidden', isByHand: false, nodes: 1, types: ['note'] },
   ])
   assert.equal((await show('a')).listing.entities, [{ id: 'n' }])
-  assert.equal((await show('a/note/n')).commands, ['meseta entity get note n'])
-  assert.is((await show('hidden')).title, 'Not found')
+  assert.equal((await show('a/note/n')).commands, ['meseta entity get note n --service a'])
+  assert.is((await show('hidden')).title, 'hidden is not running')
 
   const acls = { ...noAcls, permissive: false }
   const member = { context: { ...context, acls, principal: 'ann' } }
   assert.is((await show('', member)).title, 'You may not see this page')
-  assert.is((await show('a', member)).title, 'Not found')
+  assert.is((await show('a', member)).title, 'There are no such entities')
   assert.is((await show('a', { mayLease: false })).title, 'You may not see this page')
   await w.stop()
 })

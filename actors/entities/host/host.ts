@@ -395,8 +395,8 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
       const description = { service, types: versions, is_by_hand, active: activations.size }
       cx.reply(trial.isOver ? description : { ...description, withheld })
     },
-    LIST_STUCK_ENTITIES({ troubles, hasNewShare, records }, { offset }, cx) {
-      const all = [...troubles.list()]
+    LIST_STUCK_ENTITIES({ troubles, hasNewShare, records }, { offset, to }, cx) {
+      const all = [...troubles.list()].filter((each) => !to || nameOf(each.to) === nameOf(to))
       const end = offset + STUCK_PAGE_LENGTH
       // While the records of a new share are not all read, the list may lack entities.
       const is_checking = hasNewShare || records.isRunning

@@ -170,6 +170,16 @@ export function isMessage(item: Timer | Deferred): boolean {
   return !('source' in item) || item.source === undefined
 }
 
+/** The name and the sender of an encoded message. Empty if the message cannot be decoded. */
+export function headOf(event: Uint8Array): Partial<Pick<MessageEvent, 'type' | 'from'>> {
+  try {
+    const { type, from } = decodeData(event) as MessageEvent
+    return from === undefined ? { type } : { type, from: { entity: from.entity, id: from.id } }
+  } catch {
+    return {}
+  }
+}
+
 /**
  * Whether an event is a *reminder*, which an entity has set for itself, and which so has no sender.
  * No other entity relies on its delivery, so the entity may cancel it without an outcome. An event

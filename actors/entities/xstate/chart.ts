@@ -69,16 +69,32 @@ export function promiseEventName(type: string, machine: AnyStateMachine): string
 }
 
 /**
- * The name in `setup({ actors })` for the id of an `invoke`: `charge` for `0.order.paying`. The id
- * of inline logic or of a spawned child stays as it is.
+ * The name in `setup({ actors })` for the id of an `invoke`: `charge` for `0.order.paying`. Inline
+ * logic and spawned children have no such name: see `inlineName`.
  */
 export function promiseName(id: string, machine: AnyStateMachine): string {
+  const src = findInvoke(id, machine)?.config.src
+  return typeof src === 'string' ? src : inlineName(id, machine)
+}
+
+/**
+ * `invoke in paying` for the id `0.order.paying`, which XState makes up for an `invoke` that has
+ * none. An id that the author has chosen stays as it is.
+ */
+export function inlineName(id: string, machine: AnyStateMachine | undefined): string {
+  const found = machine && findInvoke(id, machine)
+  if (found === undefined || found.config.id !== undefined) return id
+  return `invoke in ${found.state.path.join('.') || 'any state'}`
+}
+
+function findInvoke(id: string, machine: AnyStateMachine) {
   for (const each of machinesIn(machine))
-    for (const { invoke, config } of outlineOf(each).states.values()) {
-      const { src } = [config.invoke ?? []].flat()[invoke.findIndex((one) => one.id === id)] ?? {}
-      if (typeof src === 'string') return src
+    for (const state of outlineOf(each).states.values()) {
+      const index = state.invoke.findIndex((one) => one.id === id)
+      const config = [state.config.invoke ?? []].flat()[index]
+      if (config !== undefined) return { state, config }
     }
-  return id
+  return undefined
 }
 
 /**

@@ -1,5 +1,6 @@
+import { useRef } from 'hono/jsx/dom'
 import { EmptyState, InTerminal, PageHeader, type PageProps } from '../components.tsx'
-import { count } from '../format.ts'
+import { count, plural } from '../format.ts'
 import { href, hrefWith } from '../location.ts'
 import { Statechart } from '../statechart/statechart.tsx'
 import { type Column, Filter, Table } from '../table.tsx'
@@ -24,6 +25,10 @@ export function EntitiesPage(props: PageProps<EntitiesView>) {
   const { service, isByHand, type, types, listing, stuck, commands } = props.view
   const { chart, counts } = listing
   const state = props.location.query.get('state')
+  const linkOf = (path: string) => hrefWith(props.location, { state: path, q: '' })
+  const belowChart = useRef<HTMLDivElement>(null)
+  // A tall statechart would hide the list that a click on one of its states has asked for.
+  const showList = () => state && belowChart.current?.scrollIntoView({ block: 'nearest' })
   const above = (
     <a href={isByHand ? href('entities') : href('services', service)} data-key="u">
       {service}
@@ -51,9 +56,11 @@ export function EntitiesPage(props: PageProps<EntitiesView>) {
           key={type}
           chart={chart}
           active={state ? [state] : []}
-          {...(counts && { counts: new Map(counts) })}
+          onMarked={showList}
+          {...(counts && { counts: new Map(counts), linkOf })}
         />
       )}
+      <div class="below-chart" ref={belowChart} />
       <div class="columns">
         <Ids {...props} />
         <aside class="side">
@@ -66,7 +73,8 @@ export function EntitiesPage(props: PageProps<EntitiesView>) {
 }
 
 function stuckSummary({ total, gaps }: StuckList): string {
-  if (total > 0) return `${gaps.length > 0 ? 'At least ' : ''}${count(total)} stuck`
+  if (total > 0)
+    return `${gaps.length > 0 ? 'At least ' : ''}${plural(total, 'entity is', 'entities are')} stuck`
   return gaps.length > 0
     ? `Nothing is known to be stuck, but ${gaps.join(', and ')}`
     : 'Nothing is stuck'

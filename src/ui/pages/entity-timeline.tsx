@@ -1,15 +1,16 @@
 /** The history of an entity, newest first. The statechart shows the states of the chosen entry. */
+import { useEffect, useRef } from 'hono/jsx/dom'
 import type { ShownEntry } from '../../../protocol/entities/pages.ts'
 import { count, momentTime, plural } from '../format.ts'
 import { now } from '../live.ts'
-import type { EntityView } from '../view-models/index.ts'
+import type { Entity } from '../view-models/index.ts'
 import { EntityLink, RunLink } from './entity-waits.tsx'
 
 const GAP = 'Turns may be missing here.'
 
 interface TimelineProps {
   readonly service: string
-  readonly history: NonNullable<EntityView['entity']['history']>
+  readonly history: NonNullable<Entity['history']>
   readonly chosen: ShownEntry | undefined
   /** Absent if there is no statechart. */
   readonly choose: ((entry: ShownEntry | undefined) => void) | undefined
@@ -17,11 +18,16 @@ interface TimelineProps {
 
 export function Timeline({ service, history, chosen, choose }: TimelineProps) {
   const { entries, has_missed, ends_with_gap } = history
+  const list = useRef<HTMLOListElement>(null)
+  // The statechart now stays at the top of the window, where it must not cover the chosen entry.
+  useEffect(() => {
+    list.current?.querySelector('.chosen')?.scrollIntoView({ block: 'nearest' })
+  }, [chosen?.cursor])
   return (
     <section class="turns" aria-label="History">
       <h2>History</h2>
       {ends_with_gap && <p class="muted">{GAP}</p>}
-      <ol>
+      <ol ref={list}>
         {entries.toReversed().map((entry) => {
           const isChosen = entry.cursor === chosen?.cursor
           const toggle = () => choose?.(isChosen ? undefined : entry)

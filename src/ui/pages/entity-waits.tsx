@@ -1,10 +1,11 @@
 /** What an entity waits for besides its timers: its promises and jobs, and the messages that it has sent. */
 import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import { parseRunId } from '../../../protocol/work/run-ids.ts'
-import { count, plural } from '../format.ts'
+import { useFirst } from '../components.tsx'
+import { plural } from '../format.ts'
 import { href } from '../location.ts'
 import { Age, Until } from '../times.tsx'
-import type { EntityView } from '../view-models/index.ts'
+import type { Entity, EntityView } from '../view-models/index.ts'
 
 const SENT_SHOWN = 50
 
@@ -25,8 +26,9 @@ const statuses = {
 }
 
 export function EntityWaits({ view }: { view: EntityView }) {
-  const { promises = [] } = view.entity
+  const promises = (view.found.exists && view.found.entity.promises) || []
   const { sent, gaps } = view.sent
+  const { shown, more } = useFirst(sent, SENT_SHOWN)
   if (promises.length + sent.length + gaps.length === 0) return null
   return (
     <section class="waits" aria-label="Waits for">
@@ -35,29 +37,26 @@ export function EntityWaits({ view }: { view: EntityView }) {
         {promises.map((promise, index) => (
           <Awaited key={`promise ${index}`} promise={promise} />
         ))}
-        {sent
-          .slice(0, SENT_SHOWN)
-          .map(({ to, event, kind, reason, since_ms, failures = 0, next_ms }, index) => (
-            <li key={`message ${index}`}>
-              <p>
-                The message <b>{event}</b> to <EntityLink service={view.service} to={to} />
-                {kind === 'given-up' ? ' has been given up' : ' is not handled'}
-                {since_ms !== undefined && (
-                  <span>
-                    {kind === 'given-up' ? ' for ' : ' after '}
-                    <Age since={since_ms} />
-                  </span>
-                )}
-                <Attempts failures={failures} nextMs={next_ms} />
-              </p>
-              <p class={kind === 'waiting' || kind === 'deferred' ? 'muted' : 'fail'}>{reason}</p>
-            </li>
-          ))}
+        {shown.map(({ to, event, kind, reason, since_ms, failures = 0, next_ms }, index) => (
+          <li key={`message ${index}`}>
+            <p>
+              The message <b>{event}</b> to <EntityLink service={view.service} to={to} />
+              {kind === 'given-up' ? ' has been given up' : ' is not handled'}
+              {since_ms !== undefined && (
+                <span>
+                  {kind === 'given-up' ? ' for ' : ' after '}
+                  <Age since={since_ms} />
+                </span>
+              )}
+              <Attempts failures={failures} nextMs={next_ms} />
+            </p>
+            <p class={kind === 'waiting' || kind === 'deferred' ? 'muted' : 'fail'}>{reason}</p>
+          </li>
+        ))}
       </ul>
-      {(sent.length > SENT_SHOWN || gaps.length > 0) && (
+      {(more || gaps.length > 0) && (
         <p class="foot">
-          {sent.length > SENT_SHOWN &&
-            `These are the first ${SENT_SHOWN} of ${count(sent.length)} messages. `}
+          {more}
           {gaps.length > 0 && `The list of sent messages may be incomplete: ${gaps.join('; ')}.`}
         </p>
       )}
@@ -65,7 +64,7 @@ export function EntityWaits({ view }: { view: EntityView }) {
   )
 }
 
-function Awaited({ promise }: { promise: NonNullable<EntityView['entity']['promises']>[number] }) {
+function Awaited({ promise }: { promise: NonNullable<Entity['promises']>[number] }) {
   const { name, input, status, failures, error, has_succeeded, next_ms } = promise
   const { is_job, job_run, obstacle } = promise
   return (

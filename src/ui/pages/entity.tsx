@@ -1,16 +1,15 @@
 import { useState } from 'hono/jsx/dom'
 import type { ShownEntry } from '../../../protocol/entities/pages.ts'
 import { Facts, InTerminal, PageHeader } from '../components.tsx'
+import { plural } from '../format.ts'
 import { href } from '../location.ts'
 import { Statechart } from '../statechart/statechart.tsx'
 import { type Column, Table } from '../table.tsx'
 import { Age, Time, Until } from '../times.tsx'
-import type { EntityView } from '../view-models/index.ts'
+import type { Entity, EntityView, StuckList } from '../view-models/index.ts'
 import { statesOf, Timeline } from './entity-timeline.tsx'
 import { EntityWaits } from './entity-waits.tsx'
 import { StuckEntities } from './stuck-entities.tsx'
-
-type Entity = EntityView['entity']
 
 /** A delay can end later than any date. */
 const dateOf = (atMs: number) => (Number.isNaN(new Date(atMs).getTime()) ? undefined : atMs)
@@ -34,7 +33,49 @@ const timerColumns: readonly Column<Entity['timers'][number] & { readonly key: s
 ]
 
 export function EntityPage({ view }: { view: EntityView }) {
-  const { service, type, id, entity, stuck, commands } = view
+  const { found } = view
+  return found.exists ? (
+    <PresentEntity view={view} entity={found.entity} />
+  ) : (
+    <AbsentEntity view={view} reason={found.reason} />
+  )
+}
+
+function TypeLink({ view: { service, type } }: { view: EntityView }) {
+  return <a href={href('entities', service, type)}>{`${service} · ${type}`}</a>
+}
+
+function AbsentEntity({ view, reason }: { view: EntityView; reason: string }) {
+  const { service, id, stuck, commands } = view
+  return (
+    <>
+      <PageHeader
+        above={<TypeLink view={view} />}
+        state={stuck.total > 0 ? 'failing' : 'stopped'}
+        title={id}
+      >
+        {reason}
+        <StuckSummary stuck={stuck} />
+      </PageHeader>
+      <StuckEntities service={service} stuck={stuck} />
+      <EntityWaits view={view} />
+      {commands.length > 0 && <InTerminal commands={commands} />}
+    </>
+  )
+}
+
+function StuckSummary({ stuck: { entities, gaps } }: { stuck: StuckList }) {
+  const givenUp = entities
+    .flatMap(({ causes }) => causes)
+    .reduce((sum, cause) => sum + (cause.kind === 'given-up' ? cause.count : 0), 0)
+  if (givenUp > 0)
+    return <>{` · ${plural(givenUp, 'message to it was', 'messages to it were')} given up`}</>
+  if (entities.length > 0 || gaps.length === 0) return null
+  return <>{` · Nothing is known to be stuck, but ${gaps.join(', and ')}`}</>
+}
+
+function PresentEntity({ view, entity }: { view: EntityView; entity: Entity }) {
+  const { service, type, id, stuck, commands } = view
   const { chart, active, is_done, timers, data, output, problem, since_ms, history } = entity
   // A link to another entity keeps this page, and must not keep its choice.
   const name = `${service} ${type}/${id}`
@@ -48,13 +89,11 @@ export function EntityPage({ view }: { view: EntityView }) {
       : is_done
         ? 'finished'
         : 'running'
+  const linkOf = (path: string) =>
+    `${href('entities', service, type)}?${new URLSearchParams({ state: path })}`
   return (
     <>
-      <PageHeader
-        above={<a href={href('entities', service, type)}>{`${service} · ${type}`}</a>}
-        state={state}
-        title={id}
-      >
+      <PageHeader above={<TypeLink view={view} />} state={state} title={id}>
         {summaryOf(entity)}
         {since_ms !== undefined && !problem && (
           <span>
@@ -62,21 +101,28 @@ export function EntityPage({ view }: { view: EntityView }) {
             <Age since={since_ms} />
           </span>
         )}
+        <StuckSummary stuck={stuck} />
       </PageHeader>
       <StuckEntities service={service} stuck={stuck} />
       <EntityWaits view={view} />
-      {chart && (
-        <Statechart chart={chart} {...(chosen ? marksOf(chosen) : { active, isDone: is_done })} />
-      )}
-      {chosen && (
-        <p class="chosen-turn muted">
-          The statechart shows <b>{chosen.event}</b> at <Time at={chosen.time_ms} />:{' '}
-          {statesOf(chosen)}.{' '}
-          <button type="button" class="button" onClick={() => choose(undefined)}>
-            Show the present
-          </button>
-        </p>
-      )}
+      <div class={chosen ? 'pinned' : undefined}>
+        {chart && (
+          <Statechart
+            chart={chart}
+            {...(chosen ? marksOf(chosen) : { active, isDone: is_done })}
+            {...(entity.is_indexed && { linkOf })}
+          />
+        )}
+        {chosen && (
+          <p class="chosen-turn muted">
+            The statechart shows <b>{chosen.event}</b> at <Time at={chosen.time_ms} />:{' '}
+            {statesOf(chosen)}.{' '}
+            <button type="button" class="button" onClick={() => choose(undefined)}>
+              Show the present
+            </button>
+          </p>
+        )}
+      </div>
       <div class="columns">
         <div>
           {history && (
@@ -126,6 +172,7 @@ function marksOf({ before, after }: ShownEntry) {
   // No transition is next in the past.
   return {
     active,
+    entered: after.filter((path) => !before.includes(path)),
     left: withParents(before).filter((path) => !active.includes(path)),
     isDone: true,
   }

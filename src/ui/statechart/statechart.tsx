@@ -12,14 +12,23 @@ const compact = new Intl.NumberFormat('en', { notation: 'compact' })
 interface Marks {
   /** Paths of states. */
   readonly active?: readonly string[]
-  /** The states that a turn has left. */
+  /** The states that a turn has entered, and those that it has left. */
+  readonly entered?: readonly string[]
   readonly left?: readonly string[]
   readonly counts?: ReadonlyMap<string, number>
   /** The entity takes no more transitions. */
   readonly isDone?: boolean
+  /** The address of the list of entities in a state. */
+  readonly linkOf?: (path: string) => string
 }
 
-export function Statechart({ chart, ...marks }: Marks & { readonly chart: Chart }) {
+interface StatechartProps extends Marks {
+  readonly chart: Chart
+  /** Called when the chart is drawn, and when it marks other states. */
+  readonly onMarked?: () => void
+}
+
+export function Statechart({ chart, onMarked, ...marks }: StatechartProps) {
   const frame = useRef<HTMLElement>(null)
   const [placed, setPlaced] = useState<{ root?: Box; problem?: string }>({})
   const badgeWidth = marks.counts ? BADGE_WIDTH : 0
@@ -35,6 +44,12 @@ export function Statechart({ chart, ...marks }: Marks & { readonly chart: Chart 
     }
   }, [JSON.stringify(chart), badgeWidth])
   const { root, problem } = placed
+  const important = marks.entered?.length ? marks.entered : (marks.active ?? [])
+  useEffect(() => {
+    if (root === undefined || frame.current === null) return
+    scrollToStates(frame.current, important)
+    onMarked?.()
+  }, [root, important.join('\n'), marks.entered === undefined])
   return (
     <figure class="statechart" aria-label="Statechart" ref={frame}>
       {root ? (
@@ -44,6 +59,21 @@ export function Statechart({ chart, ...marks }: Marks & { readonly chart: Chart 
       )}
     </figure>
   )
+}
+
+/** Scrolls the frame, and not the page, to the first of the innermost states, unless it is in view. */
+function scrollToStates(frame: HTMLElement, paths: readonly string[]): void {
+  const path = paths.find((each) => !paths.some((other) => other.startsWith(`${each}.`)))
+  if (path === undefined) return
+  const name = frame.querySelector(`.box[aria-label="${CSS.escape(path)}"] > .name`)
+  if (name === null) return
+  const inner = name.getBoundingClientRect()
+  const outer = frame.getBoundingClientRect()
+  const distance = (start: 'left' | 'top', end: 'right' | 'bottom') =>
+    inner[start] - HEAD_HEIGHT >= outer[start] && inner[end] + HEAD_HEIGHT <= outer[end]
+      ? 0
+      : (inner[start] + inner[end] - outer[start] - outer[end]) / 2
+  frame.scrollBy(distance('left', 'right'), distance('top', 'bottom'))
 }
 
 function Drawing({ root, marks }: { root: Box; marks: Marks }) {
@@ -75,7 +105,8 @@ const symbols: Readonly<Partial<Record<Box['kind'], string>>> = {
   parallel: 'M4-5v10M8-5v10',
 }
 
-function StateBox({ box, marks: { active, left, counts } }: { box: Box; marks: Marks }) {
+function StateBox({ box, marks }: { box: Box; marks: Marks }) {
+  const { active, left, counts, linkOf } = marks
   const { x = 0, y = 0, width = 0, height = 0, kind, name, path, notes, children, isRegion } = box
   if (kind === 'initial') return <circle class="initial" cx={x + 5} cy={y + 5} r="5" />
   if (kind === 'any') {
@@ -88,7 +119,7 @@ function StateBox({ box, marks: { active, left, counts } }: { box: Box; marks: M
   }
   const symbol = symbols[kind]
   const count = counts?.get(path)
-  return (
+  const drawn = (
     <g
       class={`box ${children ? 'outer' : 'leaf'}${isRegion ? ' region' : ''}${left?.includes(path) ? ' left' : ''}`}
       transform={`translate(${x} ${y})`}
@@ -107,6 +138,13 @@ function StateBox({ box, marks: { active, left, counts } }: { box: Box; marks: M
       )}
       <Lines lines={notes} x={INSET} y={HEAD_HEIGHT - 5} />
     </g>
+  )
+  // No entity rests in a history state.
+  if (linkOf === undefined || kind === 'history') return drawn
+  return (
+    <a href={linkOf(path)} aria-label={`Entities in ${path}`}>
+      {drawn}
+    </a>
   )
 }
 

@@ -9,6 +9,7 @@ import { defined } from '../../../../src/base/defined.ts'
 import type { JobOwner } from '../../jobs/owner.ts'
 import { jobOf } from '../../store/jobs.ts'
 import { ticketOf } from '../../store/queue.ts'
+import { inlineName } from '../../xstate/chart.ts'
 import { isStoredReference, replaced } from '../../xstate/references.ts'
 import type { StoredChild, StoredSnapshot, StoredTree } from '../../xstate/stored.ts'
 import { failureOf } from '../invocations/attempts.ts'
@@ -27,7 +28,7 @@ import type { Instance } from '../turns/instance.ts'
  * `pausing`. At 12:00:03 the promise is `running`, or `queued` if all slots of its limit are taken.
  */
 export function promisesOf(
-  { record, name, nowMs }: Instance,
+  { record, name, nowMs, type }: Instance,
   stored: StoredTree,
   { slots, jobs }: { readonly slots: Slots; readonly jobs: Pick<JobOwner, 'obstacleOf'> },
 ): AwaitedPromise[] {
@@ -51,12 +52,11 @@ export function promisesOf(
     const isQueued = queued !== undefined && !slots.isHolding(ticketOf(queued, name))
     const isPausing = !is_given_up && again_ms > nowMs
     const unpaused = isQueued ? 'queued' : 'running'
-    // XState makes up a name such as `xstate.invoke.0.order.paying` for inline logic. The id says
-    // more.
+    // XState makes up a name such as `xstate.invoke.0.order.paying` for inline logic.
     const isNamed = src !== undefined && !src.startsWith('xstate.')
     return defined({
       id,
-      name: isNamed ? src : id,
+      name: isNamed ? src : inlineName(id, type.machine),
       // A reference to an actor is shown without its session, which means nothing to an operator.
       input: replaced(input, isStoredReference, ({ session, ...reference }) => reference),
       status: is_given_up ? 'given-up' : isPausing ? 'pausing' : unpaused,

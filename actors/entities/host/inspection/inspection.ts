@@ -4,12 +4,14 @@
  */
 
 import type { AwaitedPromise } from '../../../../protocol/entities/history.ts'
+import { defined } from '../../../../src/base/defined.ts'
 import type { Context } from '../../../../src/runtime/index.ts'
 import type { JobOwner } from '../../jobs/owner.ts'
 import { decodeData } from '../../store/data.ts'
 import { type EntityRecord, messageIdOf } from '../../store/record.ts'
 import { positionOf } from '../../store/state-index.ts'
-import { isMessage } from '../../store/stored-messages.ts'
+import { headOf, isMessage } from '../../store/stored-messages.ts'
+import { inlineName } from '../../xstate/chart.ts'
 import type { StoredTree } from '../../xstate/stored.ts'
 import type { Slots } from '../invocations/slots.ts'
 import type { Deliveries } from '../mail/deliveries.ts'
@@ -144,7 +146,7 @@ function sinceOf({ since_ms, entered }: EntityRecord): number | undefined {
  * not a trouble, but lets sent.ts find those messages.
  */
 export function troublesOf(
-  { record, problem, nowMs }: Instance,
+  { record, problem, nowMs, type }: Instance,
   { misfits }: Deliveries,
   jobs: JobOwner,
 ): Finding[] {
@@ -163,11 +165,12 @@ export function troublesOf(
     troubles.push({
       kind: 'failing',
       reason,
-      ...(isMessage(timer) && { message: messageIdOf(timer) }),
+      ...(isMessage(timer) && defined({ message: messageIdOf(timer), from: headOf(event).from })),
     })
   }
-  for (const { id, name = id, failures, failed_ms, error, is_given_up } of record.failing ?? []) {
-    const reason = `${name} ${is_given_up ? 'was given up' : 'has failed'} at attempt ${failures}: ${error}`
+  for (const { id, name, failures, failed_ms, error, is_given_up } of record.failing ?? []) {
+    const what = name ?? inlineName(id, type.machine)
+    const reason = `${what} ${is_given_up ? 'was given up' : 'has failed'} at attempt ${failures}: ${error}`
     if (is_given_up || (failures >= FAILURES_MIN && nowMs < failed_ms + RECOVERED_MS))
       troubles.push({ kind: 'failing', reason })
   }

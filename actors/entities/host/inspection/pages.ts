@@ -24,20 +24,20 @@ import {
 } from '../../../../protocol/entities/index.ts'
 import { ListGivenUp, ShowEntity, ShowType } from '../../../../protocol/entities/pages.ts'
 import type { Message, Payload, Reply } from '../../../../protocol/schemas/message.ts'
-import { FetchVariables, ListVariables } from '../../../../protocol/state/index.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { jsonOf } from '../../../../src/base/json-of.ts'
 import { CallError } from '../../../../src/runtime/index.ts'
 import { type Caller, errorOf } from '../../client/caller.ts'
 import { reasonOf } from '../../define/messages.ts'
 import type { Hosted } from '../../define/turn.ts'
-import { decodeGivenUp, GIVEN_UP_PREFIX, parseGivenUp } from '../../store/given-up.ts'
+import { givenUpRows } from '../../store/given-up-rows.ts'
+import { accessTo } from '../../store/listing.ts'
 import { nameOf } from '../../store/record.ts'
-import { chartOf, timerName } from '../../xstate/chart.ts'
+import { chartOf, promiseName, timerName } from '../../xstate/chart.ts'
 import type { Inspection } from './inspection.ts'
 import { findSent, listHolders, type SentHost } from './sent.ts'
 
-/** The most entities, or given-up messages, in one list. */
+/** The most entities in one list. */
 const ROWS_MAX = 50
 /** The most characters of an entity's data or output. A state of 1 MiB shows its first 50,000. */
 const DATA_LENGTH_MAX = 50_000
@@ -112,7 +112,7 @@ async function showType(
  * page without data. Only an entity with neither a state nor a problem does not exist.
  */
 async function showEntity(host: PagesHost, to: EntityAddress): Promise<Reply<typeof ShowEntity>> {
-  const { machine, historyMax } = typeOn(host, to.entity)
+  const { machine, historyMax, isIndexed } = typeOn(host, to.entity)
   const found = await (host.caller.ask(to, INSPECT, true, patience) as Promise<Inspection>)
   const { node, version, state, problem, active = [], failing_invocations = [] } = found
   if (state === undefined && problem === undefined)
@@ -127,6 +127,7 @@ async function showEntity(host: PagesHost, to: EntityAddress): Promise<Reply<typ
     problem,
     active: [...active],
     is_done: snapshot?.status === 'done',
+    is_indexed: isIndexed,
     since_ms: found.since_ms,
     data: textOf(snapshot ? snapshot.context : state),
     output: snapshot?.output === undefined ? undefined : textOf(snapshot.output),
@@ -137,7 +138,8 @@ async function showEntity(host: PagesHost, to: EntityAddress): Promise<Reply<typ
       ),
     invocations: found.invocations,
     failures: failing_invocations.map(
-      ({ id, failures, error }) => `${id}, attempt ${failures}: ${error}`,
+      ({ id, failures, error }) =>
+        `${machine ? promiseName(id, machine) : id}, attempt ${failures}: ${error}`,
     ),
     deferred: [...found.deferred],
     promises: found.promises?.map((each) => defined({ ...each, input: lineOf(each.input) })),
@@ -157,32 +159,8 @@ async function historyOf({ caller }: PagesHost, address: EntityAddress) {
   return history && { ...history, entries: entries! }
 }
 
-/**
- * Returns the first 50 given-up messages of all types, in the order of their variables' names.
- * `more` is also true if the values were too large to fetch all at once.
- */
-async function listGivenUp({ cx, state }: PagesHost): Promise<Reply<typeof ListGivenUp>> {
-  const ask = <M extends Message>(message: M, body: Payload<M>) =>
-    new Promise<Reply<M>>((resolve, reject) =>
-      cx.ask(state, message, body, patience, (outcome) =>
-        outcome.ok ? resolve(outcome.value) : reject(errorOf(outcome.error)),
-      ),
-    )
-  const { names, more = false } = await ask(ListVariables, {
-    prefix: GIVEN_UP_PREFIX,
-    limit: ROWS_MAX,
-  })
-  if (names.length === 0) return { stuck: [], more }
-  const { variables } = await ask(FetchVariables, { names })
-  const stuck = variables.flatMap(({ value }, index) => {
-    // The message was retried or discarded after the listing.
-    if (value === undefined) return []
-    const { to, stamp } = parseGivenUp(names[index]!)
-    const { reason } = decodeGivenUp(value)
-    // A stamp is in microseconds.
-    return { to, kind: 'given-up' as const, reason, since_ms: Math.floor(stamp / 1000) }
-  })
-  return { stuck, more: more || variables.length < names.length }
+function listGivenUp({ cx, state }: PagesHost, body: Payload<typeof ListGivenUp>) {
+  return givenUpRows(accessTo(state, cx), body)
 }
 
 /** Returns the type with this name, or throws `NOT_FOUND` if this node does not host it. */

@@ -102,6 +102,6 @@ function refusalView(error: unknown): MissingView {
   )
     throw error
   const cause = error.message.replace(/\.?$/, '.')
-  if (error.code === 'NOT_FOUND') return missing('Not found', cause)
+  if (error.code === 'NOT_FOUND') return missing('There are no such entities', cause)
   return missing('The entities cannot be shown', `This page keeps trying. The cause: ${cause}`)
 }

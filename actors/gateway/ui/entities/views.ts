@@ -1,36 +1,29 @@
 /** Reads the pages of entities from the nodes of their service. */
 
 import { FindSent } from '../../../../protocol/entities/history.ts'
-import { DescribeHost, ListStuck, type Stuck } from '../../../../protocol/entities/index.ts'
-import { ListGivenUp, ShowEntity, ShowType } from '../../../../protocol/entities/pages.ts'
-import {
-  type Check,
-  checker,
-  type Message,
-  type Payload,
-  type Reply,
-} from '../../../../protocol/schemas/message.ts'
+import { DescribeHost, type EntityAddress } from '../../../../protocol/entities/index.ts'
+import { ShowEntity, ShowType } from '../../../../protocol/entities/pages.ts'
+import type { Reply } from '../../../../protocol/schemas/message.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { shellWord } from '../../../../src/base/input/shell.ts'
-import { CallError, type Pid, parsePid } from '../../../../src/runtime/index.ts'
+import { CallError, type Pid } from '../../../../src/runtime/index.ts'
 import type { PageLocation } from '../../../../src/ui/address.ts'
 import type {
   EntitiesView,
   EntityServicesView,
   EntityView,
-  StuckList,
+  MissingView,
 } from '../../../../src/ui/view-models/index.ts'
-import { entryOf } from '../../entry-of.ts'
 import { byText } from '../pagination.ts'
+import { ask } from './ask.ts'
 import type { Reach } from './connection.ts'
+import { readStuck } from './stuck.ts'
 
 const HOSTS_MAX = 500
-const STUCK_SHOWN = 50
 /** A host that needs longer to describe itself is left out. */
 const DESCRIBE_MS = 3_000
 /** A page is read again and again, so its search for sent messages is short. */
 const SEARCH_MS = 500
-const ANSWER_MS = 12_000
 
 interface Host extends Reply<typeof DescribeHost> {
   readonly pid: Pid
@@ -57,72 +50,81 @@ export async function readEntities(
   service: string,
   { path, query }: PageLocation,
   isByHand = false,
-): Promise<EntitiesView | EntityView> {
+): Promise<EntitiesView | EntityView | MissingView> {
   const isOwn = (host: Host) => host.service === service && (!isByHand || host.is_by_hand)
   const { hosts, silent } = await hostsOf(reach, isOwn)
   const types = typesOn(hosts)
-  if (types[0] === undefined && isByHand)
-    throw new CallError(
-      'NOT_FOUND',
-      `no service is called ${service}, and no running node with entities`,
-      '',
-    )
-  if (types[0] === undefined)
-    throw new CallError('NO_ACTOR', `no running node of ${service} hosts entities`, '')
+  if (types[0] === undefined) return withoutHosts(service, isByHand, silent)
   const [, , type = types[0], id] = path
-  if (!types.includes(type))
-    throw new CallError(
-      'NOT_FOUND',
-      `the types of ${service} are ${types.join(', ')}, and not ${type}`,
-      '',
-    )
-  // During an update, only the newest version can read every entity.
-  const versionOn = (host: Host) => host.types.find(({ label }) => label === type)?.version ?? 0
-  const { pid } = hosts.reduce((best, host) => (versionOn(host) > versionOn(best) ? host : best))
+  const pid = newestHost(hosts, type)
+  const pids = hosts.map((host) => host.pid)
+  const common = { service, isByHand, type }
   const command = (...words: string[]) =>
-    ['meseta', 'entity', ...words, ...(isByHand ? [] : ['--service', service])]
-      .map(shellWord)
-      .join(' ')
-  const stuck = stuckOn(
-    reach,
-    hosts,
-    silent,
-    ({ to }) => id === undefined || (to.entity === type && to.id === id),
-  )
+    ['meseta', 'entity', ...words, '--service', service].map(shellWord).join(' ')
 
   if (id !== undefined) {
-    const from = { entity: type, id }
+    const address = { entity: type, id }
     const unknown = () => ({ sent: [], gaps: ['a node does not answer'] })
-    const [entity, sent] = await Promise.all([
-      ask(reach, pid, ShowEntity, from),
-      ask(reach, pid, FindSent, { from, search_ms: SEARCH_MS }).catch(unknown),
+    const [found, sent, stuck] = await Promise.all([
+      readEntity(reach, pid, address),
+      ask(reach, pid, FindSent, { from: address, search_ms: SEARCH_MS }).catch(unknown),
+      readStuck(reach, pids, silent, address),
     ])
     const commands = [
-      command('get', type, id),
-      ...(entity.history ? [command('history', type, id)] : []),
+      ...(found.exists ? [command('get', type, id)] : []),
+      ...(found.exists && found.entity.history ? [command('history', type, id)] : []),
+      ...(stuck.total + stuck.gaps.length > 0 ? [command('stuck', type, id)] : []),
+      ...(sent.sent.length + sent.gaps.length > 0 ? [command('stuck', type, id, '--sent')] : []),
     ]
-    return {
-      page: 'entity',
-      service,
-      isByHand,
-      type,
-      id,
-      entity,
-      sent,
-      stuck: await stuck,
-      commands,
-    }
+    return { page: 'entity', ...common, id, found, sent, stuck, commands }
+  }
+  if (!types.includes(type)) {
+    const text = `The types of ${service} are ${types.join(', ')}.`
+    return { page: 'missing', title: `No node hosts the type ${type}`, text }
   }
   const field = (name: string) => query.get(name) || undefined
-  const wanted = defined({
-    entity: type,
-    state: field('state'),
-    prefix: field('q'),
-    after: field('page'),
-  })
-  const listing = await ask(reach, pid, ShowType, wanted)
-  const commands = [command('ls', type), command('stuck')]
-  return { page: 'entities', service, isByHand, type, types, listing, stuck: await stuck, commands }
+  const state = field('state')
+  const prefix = field('q')
+  const [listing, stuck] = await Promise.all([
+    ask(reach, pid, ShowType, defined({ entity: type, state, prefix, after: field('page') })),
+    readStuck(reach, pids, silent),
+  ])
+  const filter = state ? ['--state', state] : prefix ? ['--prefix', prefix] : []
+  const commands = [command('ls', type, ...filter), command('stuck')]
+  return { page: 'entities', ...common, types, listing, stuck, commands }
+}
+
+/** A stopped node leaves no trace, so its name cannot be told from a mistyped one. */
+function withoutHosts(service: string, isByHand: boolean, silent: number): MissingView {
+  const kept = 'Entities keep their state, and this page shows them as soon as a node'
+  const view = (title: string, text: string): MissingView => ({ page: 'missing', title, text })
+  if (silent > 0) return view(`No node of ${service} answers`, `${kept} answers.`)
+  if (isByHand)
+    return view(
+      `${service} is not running`,
+      `Its nodes have stopped, or the name is wrong. ${kept} runs.`,
+    )
+  return view(`No running node of ${service} hosts entities`, `${kept} runs.`)
+}
+
+/** During an update, only the newest version can read every entity. */
+function newestHost(hosts: readonly Host[], type: string): Pid {
+  const versionOn = (host: Host) => host.types.find(({ label }) => label === type)?.version ?? 0
+  return hosts.reduce((best, host) => (versionOn(host) > versionOn(best) ? host : best)).pid
+}
+
+/** An entity that does not exist has a page too, because messages to it may be stuck. */
+async function readEntity(
+  reach: Reach,
+  host: Pid,
+  address: EntityAddress,
+): Promise<EntityView['found']> {
+  try {
+    return { exists: true, entity: await ask(reach, host, ShowEntity, address) }
+  } catch (error) {
+    if (!(error instanceof CallError) || error.code !== 'NOT_FOUND') throw error
+    return { exists: false, reason: error.message }
+  }
 }
 
 function typesOn(hosts: readonly Host[]): string[] {
@@ -145,52 +147,4 @@ async function hostsOf(
     hosts: described.flatMap((host) => (host !== undefined && isWanted(host) ? host : [])),
     silent: described.filter((host) => host === undefined).length,
   }
-}
-
-/** Reads one page from each host. Never rejects, but says what it has missed. */
-async function stuckOn(
-  reach: Reach,
-  hosts: readonly Host[],
-  silent: number,
-  isWanted: (item: Stuck) => boolean,
-): Promise<StuckList> {
-  const gaps = new Set(silent > 0 ? ['a node does not answer'] : [])
-  const read = async (
-    pid: Pid,
-    page: Promise<{ stuck: Stuck[]; more: boolean; is_checking?: boolean }>,
-  ) => {
-    const { node } = parsePid(pid)
-    const answer = await page.catch(() => undefined)
-    if (answer === undefined) gaps.add(`${node} does not tell what is stuck`)
-    if (answer?.is_checking) gaps.add(`${node} is still checking its entities`)
-    if (answer?.more) gaps.add('more is stuck than this page reads')
-    return answer?.stuck.filter(isWanted) ?? []
-  }
-  const lists = await Promise.all([
-    ...hosts.map(({ pid }) => read(pid, ask(reach, pid, ListStuck, { offset: 0 }))),
-    ...hosts.slice(0, 1).map(({ pid }) => read(pid, ask(reach, pid, ListGivenUp, {}))),
-  ])
-  const all = lists
-    .flat()
-    .sort(({ to: a }, { to: b }) => byText(a.entity, b.entity) || byText(a.id, b.id))
-  return { rows: all.slice(0, STUCK_SHOWN), total: all.length, gaps: [...gaps].sort() }
-}
-
-const answerChecks = new Map<Message, Check>()
-
-/** The nodes run a team's own code, so the gateway checks their answers. */
-async function ask<M extends Message>(
-  { actors }: Reach,
-  host: Pid,
-  message: M,
-  body: Payload<M>,
-  timeoutMs = ANSWER_MS,
-): Promise<Reply<M>> {
-  const answer = await actors.ask(host, message, body, { timeoutMs })
-  const check = entryOf(answerChecks, message as Message, () =>
-    checker(`the answer to ${message.name}`, message.reply!),
-  )
-  const problem = check(answer)
-  if (problem !== undefined) throw new CallError('INVALID_MESSAGE', problem, '')
-  return answer
 }
