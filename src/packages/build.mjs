@@ -11,7 +11,6 @@ import {
   chmodSync,
   copyFileSync,
   cpSync,
-  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -78,9 +77,7 @@ async function program(directory) {
   const launcher = '#!/bin/bash -p\nlib=$(dirname "$(readlink -f "$0")")/../lib\n'
   const start = 'exec "$lib/node" -- "$lib/dist/src/cli/main.js" "$@"\n'
   writeFileSync(join(directory, 'bin', 'meseta'), launcher + start, { mode: 0o755 })
-  // The manual links to the maps of the source folders.
-  const maps = globSync('{actors,protocol,src}/**/README.md', { cwd: root })
-  const manual = ['README.md', 'benchmarks/README.md', 'docs', ...maps]
+  const manual = ['README.md', 'benchmarks/README.md', 'docs']
   for (const path of ['dist', 'examples', 'package.json', 'LICENSE', ...manual])
     cpSync(join(root, path), join(lib, path), {
       recursive: true,

@@ -45,18 +45,18 @@ test(
     ])
       assert.ok(held.has(path), path)
     assert.equal(
-      paths.filter(
-        (path) =>
-          !path.endsWith('/README.md') &&
-          /^(test|src|actors|protocol|dist\/(benchmarks|test))\/|\.mjs\.map$/.test(path),
+      paths.filter((path) =>
+        /^(test|src|actors|protocol|dist\/(benchmarks|test))\/|\.mjs\.map$/.test(path),
       ),
       [],
     )
     for (const page of paths.filter((path) => path.endsWith('.md'))) {
       const text = readFileSync(join(root, page), 'utf8')
       for (const [, target = ''] of text.matchAll(/\]\(([^)#]+)(?:#[^)]*)?\)/g)) {
-        if (!/^https?:/.test(target))
-          assert.ok(held.has(join(page, '..', target)), `${page}: ${target}`)
+        const linked = join(page, '..', target)
+        // The maps of the source are for contributors, who have a clone.
+        const isMap = /^(actors|protocol|src)\/(.*\/)?README\.md$/.test(linked)
+        if (!/^https?:/.test(target) && !isMap) assert.ok(held.has(linked), `${page}: ${target}`)
       }
     }
   },
