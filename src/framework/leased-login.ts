@@ -14,7 +14,7 @@ import {
 } from '../runtime/index.ts'
 import { askOnce, type Carrier } from './operator-calls.ts'
 
-/** A new leader of the scheduler knows no leases, so this is also how long its start can cut a program off. */
+/** Short enough that a lease outlasts several lost renewals, as during a failover of the scheduler. */
 const RENEW_MS = leaseMs / 10
 
 /** The scheduler answers when the brokers accept a new login, which may take 20 s. */
@@ -107,7 +107,7 @@ export async function leaseLogin(
   let text = first.credentials
   if (text === undefined) return { service: first.name, transport, stop() {} }
   const credentials = () => new TextEncoder().encode(text)
-  // A new scheduler ends the login, and the next renewal brings another.
+  // The brokers refuse a login whose lease has ended, until the next renewal brings another.
   const isRefused = (error: unknown) =>
     error instanceof TransportError && error.code === 'CONNECT_FAILED'
   const connect: Transport['connect'] = (options) =>

@@ -28,8 +28,8 @@ export interface StateClient {
   fetch(name: string): Promise<Variable>
   /**
    * Changes a variable if it still has this version. Otherwise changes nothing, and returns the
-   * current version. After a CallError LOG_NOT_WRITER or TIMEOUT the result is unknown; fetch the
-   * variable to find out.
+   * current version. After a CallError LOG_NOT_WRITER, TIMEOUT, DISCONNECTED, ACTOR_DIED or
+   * CONNECTION_CLOSED, the change may have been made. Fetch the variable to find out.
    */
   store(
     name: string,
