@@ -1,16 +1,20 @@
 /** The member of a team at work, with the command and in a browser. */
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, writeFileSync } from 'node:fs'
+import { chmodSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Page } from 'playwright-core'
-import { browserFor, browserMissing, findChromium } from '../support/browser.ts'
+import { link } from '../../src/ui/address.ts'
+import { browserFor, browserMissing, findChromium, moveTo } from '../support/browser.ts'
 import { mesetaCommand, userEnvironment } from '../support/cluster.ts'
 import { meseta, Running, RunningUp } from '../support/meseta.ts'
+import { pageKinds, type Visit, visitEveryPage } from '../support/pages-tour.ts'
+import { freePorts, patientCommands, Server } from '../support/servers.ts'
 import { assert, suite } from '../support/suite.ts'
+import { temporaryDirectory } from '../support/temp.ts'
 import { until } from '../support/wait.ts'
 
 const test = suite('the member of a team')
@@ -288,4 +292,142 @@ if (chromium === undefined) {
   })
 }
 
+const tour = suite('the member of a team, with her token on a server of "meseta init"')
+
+if (chromium === undefined) tour.skip(browserMissing)
+else if (process.getuid?.() !== 0) tour.skip('only root can run a task as the user of a team')
+else {
+  const open = browserFor(tour, chromium)
+  const server = new Server('one', await freePorts())
+  /** A text file that every host has. */
+  const sample = '/etc/shells'
+  const framework = new AbortController()
+  let page: Page
+  let faults: string[]
+  let visits: Visit[]
+  let teammatesTask: string
+  let strangersTask: string
+
+  async function member(team: string, name: string) {
+    const home = temporaryDirectory(name)
+    const invitation = await server.run(`team member add ${team} ${name}`)
+    assert.is((await meseta([...invitation.split(' ').slice(1), '--dir', home])).code, 0)
+    const token = readFileSync(join(home, `${name}.token`), 'utf8').trim()
+    await server.answers(token, 200)
+    const run = async (line: string) => {
+      const env = { MESETA_CONFIG: join(home, 'config.toml'), ...patientCommands }
+      const { code, stdout, stderr } = await meseta(line.split(' '), env)
+      assert.is(code, 0, `${line}\n${stdout}${stderr}`)
+    }
+    const request = (path: string, init: RequestInit = {}) => {
+      const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
+      return fetch(server.gateway + path, { ...init, headers })
+    }
+    /** Runs a job that leaves a file, and returns the address of its task. */
+    const leaveFile = async (job: string) => {
+      await run(`job run --mem 32 --wait ${job} -- cp ${sample} ${job}.txt`)
+      const { tasks } = await (await request('/tasks')).json()
+      const { framework_id, id } = tasks.find((each) => each.id.includes(job))
+      return link('tasks', framework_id, id)
+    }
+    return { home, token, run, request, leaveFile }
+  }
+
+  tour.before(async () => {
+    await server.start('init')
+    for (const team of ['shop', 'lab']) await server.run(`team add ${team}`)
+    const ann = await member('shop', 'ann')
+    teammatesTask = await (await member('shop', 'carl')).leaveFile('report')
+    strangersTask = await (await member('lab', 'bob')).leaveFile('confidential')
+
+    const module = join(ann.home, 'delivery.mjs')
+    copyFileSync(join(import.meta.dirname, '..', 'data', 'delivery.mjs'), module)
+    const delivery = {
+      module,
+      storage: '100MB',
+      state_replicas: 1,
+      update: { healthy_after: '1s' },
+    }
+    writeFileSync(join(ann.home, 'work.json'), JSON.stringify({ service: { delivery } }))
+    await ann.run(`apply -f ${join(ann.home, 'work.json')}`)
+    await ann.run('entity ask order o-17 ORDER --service delivery --timeout-ms 120000')
+
+    const framework_info = {
+      name: 'idle',
+      user: 'team-shop',
+      principal: 'ann',
+      roles: ['shop'],
+      capabilities: [{ type: 'MULTI_ROLE' }],
+    }
+    const subscribe = { framework_info, suppressed_roles: ['shop'] }
+    const body = JSON.stringify({ type: 'SUBSCRIBE', subscribe })
+    const events = await ann.request('/api/v1/scheduler', {
+      method: 'POST',
+      body,
+      signal: framework.signal,
+    })
+    assert.is(events.status, 200, events.ok ? '' : await events.text())
+    events.body?.pipeTo(new WritableStream()).catch(() => {})
+
+    ;({ page, faults } = await open(`${server.gateway}/ui/sign-in?at=/frameworks`))
+    await page.getByLabel('Token or password').fill(ann.token)
+    await page.getByRole('button', { name: 'Sign in' }).click()
+  })
+  tour.after(() => {
+    framework.abort()
+    return server.stop()
+  })
+
+  const named = (name: string) => page.getByRole('link', { name, exact: true })
+  const textOf = (kind: string) => visits.findLast((each) => each.kind === kind)?.text
+
+  tour('every page works for her, or says that she may not see it', slow, async () => {
+    const ownFramework = await named('idle').getAttribute('href')
+    await moveTo(page, '/agents')
+    const agent = page.locator('tbody a').first()
+    visits = await visitEveryPage(page, {
+      agent: (await agent.getAttribute('href'))!.slice(1),
+      framework: ownFramework!.slice(1),
+      task: teammatesTask,
+      sandbox: `/sandboxes/-@${await agent.textContent()}/${teammatesTask.split('/').at(-1)}/output`,
+      service: '/services/shop%2Fdelivery',
+      job: '/jobs/shop%2Freport',
+      entities: '/entities/shop%2Fdelivery',
+      entity: '/entities/shop%2Fdelivery/order/o-17',
+    })
+    const unseen = pageKinds.filter((kind) => textOf(kind) === undefined)
+    assert.equal(unseen, ['actors', 'entity-services', 'lines', 'metrics'])
+    for (const { address, text, problems } of visits) {
+      assert.equal(problems, [])
+      assert.not.match(text, /confidential|may not \w+_|cluster does not answer/, address)
+    }
+    assert.match(textOf('entities'), 'o-17')
+    assert.match(textOf('entity'), '"cents": "900"')
+    assert.equal(faults, [])
+  })
+
+  tour("she reads and downloads a teammate's file", slow, async () => {
+    await moveTo(page, `${teammatesTask}/files`)
+    await named('report.txt').click()
+    await page.getByRole('log').getByText('/bin/sh').first().waitFor()
+    const button = page.getByRole('link', { name: 'Download' })
+    const [download] = await Promise.all([page.waitForEvent('download'), button.click()])
+    assert.is(await text(await download.createReadStream()), readFileSync(sample, 'utf8'))
+  })
+
+  tour("a link to another team's task does not claim that it is gone", slow, async () => {
+    await moveTo(page, strangersTask)
+    assert.is(await page.locator('h1').textContent(), 'This task is gone, or you may not see it')
+  })
+
+  tour('she rescinds the offers of her framework, which has none', slow, async () => {
+    await moveTo(page, '/frameworks')
+    await named('idle').click()
+    await page.getByRole('button', { name: 'Rescind offers' }).click()
+    await page.getByRole('button', { name: /^Yes/ }).click({ delay: 600 })
+    await page.getByRole('button', { name: 'Done' }).waitFor()
+  })
+}
+
 test.run()
+tour.run()
