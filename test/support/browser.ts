@@ -57,16 +57,22 @@ export interface TestPage {
   readonly faults: string[]
 }
 
-/** Starts a browser before the suite's tests. Each call opens a new window. */
+/**
+ * Starts a browser before the suite's tests. Each call opens a new window.
+ * @param closesAfterEach a window that stays open keeps redrawing, and slows the later tests
+ */
 export function browserFor(
   test: Suite,
   { executablePath, driver }: Chromium,
+  { closesAfterEach = false } = {},
 ): (address: string, options?: BrowserContextOptions) => Promise<TestPage> {
   let browser: Browser | undefined
   test.before(async () => {
     browser = await driver.launch({ executablePath, args: browserFlags })
   })
   test.after(() => browser?.close())
+  if (closesAfterEach)
+    test.after.each(() => Promise.all(browser!.contexts().map((each) => each.close())))
   return async (address, options = {}) => {
     const context = await browser!.newContext({ reducedMotion: 'reduce', ...options })
     // Compiled functions that tests run in the page contain calls of it.

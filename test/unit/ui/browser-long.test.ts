@@ -32,7 +32,7 @@ test('script and styles are at most 100 KB, compressed', () => {
 if (chromium === undefined) {
   test.skip(browserMissing)
 } else {
-  const open = browserFor(test, chromium)
+  const open = browserFor(test, chromium, { closesAfterEach: true })
   let world: PagesWorld
   const at = (address: string) => `http://127.0.0.1:${world.port}/#${address}`
 

@@ -47,7 +47,7 @@ async function openShell(page: Page): Promise<{ reads: Route[]; questions: strin
 if (chromium === undefined) {
   test.skip(browserMissing)
 } else {
-  const open = browserFor(test, chromium)
+  const open = browserFor(test, chromium, { closesAfterEach: true })
   let gate: Gate
   let world: PagesWorld
   let page: Page
@@ -62,10 +62,7 @@ if (chromium === undefined) {
     gate = { credentials, hasLeader: true }
     world = await servePagesWithLogins(gate)
   })
-  test.after.each(async () => {
-    await page.context().close()
-    await world.close()
-  })
+  test.after.each(() => world.close())
 
   test('a pasted token signs in, and signing out works while offline', slow, async () => {
     await signIn('of-ops ')
@@ -115,7 +112,8 @@ if (chromium === undefined) {
   })
 
   test('a member without a team learns why she sees nothing', slow, async () => {
-    await signIn('of-former')
+    // The form of the address that `meseta up` prints.
+    ;({ page } = await open(`http://127.0.0.1:${world.port}/ui/sign-in#token=of-former`))
     await alert(page, 'former is not in a team').waitFor()
     await signOutButton(page, 'former').waitFor()
   })
