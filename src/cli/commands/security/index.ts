@@ -62,8 +62,8 @@ const rotate = command({
   operands: '<role...>',
   summary: 'Replace the signing keys of roles and all their credentials.',
   about:
-    'Replace the old credentials with the new ones, then reload the brokers, which invalidates the ' +
-    'old ones. Nodes detect changes of the file.',
+    'It prints the next steps. In a cluster that you set up by hand, replace the old credentials with the new ones, then reload the ' +
+    'brokers, which invalidates the old ones. Nodes detect changes of the file.',
   examples: [['meseta security rotate agent --yes', 'new credentials for all agents']],
   shared: yesSetting,
   own: directorySetting,

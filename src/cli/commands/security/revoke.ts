@@ -13,7 +13,7 @@ export const revokeCommand = command({
   about:
     'This ends its logins and its token for HTTP. On servers, its connections, browser sessions, streams and shells end within ' +
     'seconds. Its services and jobs go on.',
-  examples: [['meseta security revoke host7 --yes', 'host7 was stolen']],
+  examples: [['meseta security revoke agent-host7 --yes', 'the agent host7 was stolen']],
   shared: yesSetting,
   own: directorySetting,
   async run({ options, operands, terminal }) {
