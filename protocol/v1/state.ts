@@ -76,7 +76,7 @@ const frameworkState = Type.Object({
       ),
     }),
   ),
-  /** Meseta only: its last ten operations without an id that failed, oldest first. */
+  /** Meseta only: its last ten refused launches and failed operations without an id, oldest first. */
   failed_operations: Type.Optional(
     Type.Array(Type.Object({ type: OperationType, message: Type.String(), time: TimeInfo })),
   ),

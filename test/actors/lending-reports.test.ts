@@ -48,6 +48,18 @@ test('a failed operation without an id shows in the log and in the command', asy
   await m.stop()
 })
 
+test('a refused launch is listed with its framework', async () => {
+  const m = await masterWorld()
+  await m.agent('a0')
+  const framework = await m.framework()
+  const offer = await framework.offer()
+  await framework.accept(offer, [launch(task('huge', offer, documents('cpus:9;mem:32')))])
+
+  const [state] = (await m.operate({ type: 'GET_FRAMEWORKS' })).get_frameworks.frameworks
+  assert.match(failureFacts(state)[0]![1], /^LAUNCH, .* ago: task 'huge': .*cpus:9/)
+  await m.stop()
+})
+
 test('a listed offer has its role, also if its framework lacks MULTI_ROLE', async () => {
   const m = await masterWorld()
   await m.agent('a0')

@@ -1,6 +1,7 @@
 /**
  * Operations without an id that have failed. No status tells their framework, and the event ERROR
- * would end its scheduler. So the log and GET_FRAMEWORKS tell its author.
+ * would end its scheduler. So the log and GET_FRAMEWORKS tell its author. GET_FRAMEWORKS also lists
+ * refused launches here, because their tasks never enter the books.
  */
 import { clipped } from '../../../protocol/sizes.ts'
 import type { OperationType } from '../../../protocol/v1/offer.ts'
@@ -18,16 +19,25 @@ export function recordFailedOperation(
   problem: string,
   cx: Context,
 ): void {
-  const failure = { type, message: clipped(problem), timeMs: cx.now() }
   const recent = framework.failedOperations.filter(
-    ({ timeMs }) => failure.timeMs - timeMs < LOG_WINDOW_MS,
+    ({ timeMs }) => cx.now() - timeMs < LOG_WINDOW_MS,
   )
   if (recent.length < FAILURES_MAX) {
-    const fields = { framework: framework.id, operation: type, problem: failure.message }
+    const fields = { framework: framework.id, operation: type, problem: clipped(problem) }
     cx.log('warn', 'an operation without an id has failed', fields)
   }
+  listFailedOperation(framework, type, problem, cx)
+}
+
+/** Only lists it: for a launch, whose framework gets a status. */
+export function listFailedOperation(
+  framework: Framework,
+  type: OperationType,
+  problem: string,
+  cx: Context,
+): void {
   open(framework).failedOperations = [
     ...framework.failedOperations.slice(1 - FAILURES_MAX),
-    failure,
+    { type, message: clipped(problem), timeMs: cx.now() },
   ]
 }

@@ -13,6 +13,7 @@ import type {
 import { seal } from '../../../src/security/secrets/index.ts'
 import { sendStatus } from '../books/events.ts'
 import { addExecutor, hasExecutor } from '../books/executors.ts'
+import { listFailedOperation } from '../books/failed-operations.ts'
 import { oncePerDocument } from '../books/interning.ts'
 import type { Framework } from '../books/state.ts'
 import { masterStatus, stateForFramework } from '../books/statuses.ts'
@@ -151,6 +152,9 @@ export function taskError(
   reason: TaskStatusReason,
   message: string,
 ): void {
+  const { framework, cx } = acceptance
+  const type = reason.startsWith('REASON_TASK_GROUP') ? 'LAUNCH_GROUP' : 'LAUNCH'
+  listFailedOperation(framework, type, `task '${task.task_id.value}': ${message}`, cx)
   refuseTask(acceptance, task, 'TASK_ERROR', reason, message)
 }
 
