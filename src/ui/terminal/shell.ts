@@ -28,6 +28,8 @@ export interface ShellOptions {
   readonly size: Size
   /** Resolves when there is room for more. */
   readonly write: (data: Uint8Array) => Promise<void>
+  /** Called with the number of bytes that the agent has not confirmed. */
+  readonly onInputLost: (bytes: number) => void
 }
 
 export interface Shell {
@@ -42,7 +44,7 @@ export interface Shell {
 }
 
 export function openShell(options: ShellOptions): Shell {
-  const { agent, container, command, size, write } = options
+  const { agent, container, command, size, write, onInputLost } = options
   const container_id = { value: newName(), parent: container }
   const variables = [{ name: 'TERM', value: 'xterm-256color' }]
   const opened = callShell(agent, 'OPEN_SESSION', {
@@ -77,20 +79,23 @@ export function openShell(options: ShellOptions): Shell {
     }
   }
 
-  let waiting = new Uint8Array()
+  /** Input that is not sent yet. Each character is one byte. */
+  let waiting = ''
   let isSending = false
   /** Sends one piece at a time. Input typed meanwhile is sent as the next. */
   const pass = async () => {
     if (isSending) return
     isSending = true
-    while (waiting.length > 0) {
-      const data = btoa(textOf(waiting.subarray(0, pieceMax)))
-      waiting = waiting.slice(pieceMax)
-      try {
-        while (!(await send({ data })).taken) await pause(fullMs)
-      } catch {
-        // Reading the output shows that the connection is lost.
+    try {
+      while (waiting !== '') {
+        const piece = waiting.slice(0, pieceMax)
+        while (!(await send({ data: btoa(piece) })).taken) await pause(fullMs)
+        waiting = waiting.slice(piece.length)
       }
+    } catch {
+      // The command must not get the rest of an input that has a gap.
+      onInputLost(waiting.length)
+      waiting = ''
     }
     isSending = false
   }
@@ -98,7 +103,7 @@ export function openShell(options: ShellOptions): Shell {
   return {
     ended: run(),
     type(data) {
-      waiting = Uint8Array.of(...waiting, ...data)
+      waiting += textOf(data)
       void pass()
     },
     resize: (window_size) => quietly({ tty_info: { window_size } }),
@@ -119,7 +124,7 @@ export function bytesOf(text: string): Uint8Array<ArrayBuffer> {
 }
 
 function textOf(bytes: Uint8Array): string {
-  return String.fromCharCode(...bytes)
+  return Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')
 }
 
 function pause(ms: number): Promise<void> {

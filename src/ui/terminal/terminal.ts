@@ -2,6 +2,7 @@
 
 import { Refused } from '../calls.ts'
 import { copyText } from '../clipboard.ts'
+import { bytes } from '../format.ts'
 import { warnBeforeLeaving } from '../session.ts'
 import type { Container } from '../view-models/index.ts'
 import { type Emulator, emulatorIn } from './emulator.ts'
@@ -53,6 +54,10 @@ export class Terminal {
         command: command.trim() || anyShell,
         size: sizeOf(emulator),
         write: (data) => new Promise((resolve) => emulator.write(data, resolve)),
+        onInputLost: (lost) =>
+          emulator.write(
+            `\r\n\x1b[31mCould not send the last ${bytes(lost)} of your input.\x1b[0m\r\n`,
+          ),
       })
       const code = await this.#shell.ended
       emulator.write(
