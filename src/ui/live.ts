@@ -4,6 +4,7 @@
  */
 
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { Refused } from './calls.ts'
 import { followEvents } from './event-stream.ts'
 import { setDenied } from './permissions.ts'
 import type { Frame, View, ViewUpdate } from './view-models/index.ts'
@@ -93,6 +94,50 @@ function reuseRows(view: View, before: View | undefined): View {
   const known = new Map(before.rows.map((row) => [JSON.stringify(row), row]))
   const rows = view.rows.map((row) => known.get(JSON.stringify(row)) ?? row)
   return { ...view, rows } as View
+}
+
+/** A poll takes at most a tenth of the time, so a slow answer is requested less often. */
+const pollMsMin = 2000
+const pollMsMax = 30_000
+const shareOfTime = 10
+
+export interface Polled<T> {
+  /** The latest answer. It stays if a later request fails. */
+  readonly value?: T
+  readonly problem?: string
+}
+
+/** Data that the stream does not carry. Asks again and again, and starts anew when `key` changes. */
+export function usePolled<T>(key: string, ask: (signal: AbortSignal) => Promise<T>): Polled<T> {
+  const [polled, setPolled] = useState<Polled<T> & { key?: string }>({})
+  useEffect(() => {
+    const ended = new AbortController()
+    let timer = 0
+    let latest: Polled<T> = {}
+    const poll = async () => {
+      const begun = performance.now()
+      if (!document.hidden) {
+        latest = await ask(ended.signal).then(
+          (value) => ({ value }),
+          (error: unknown) => ({ ...latest, problem: problemText(error) }),
+        )
+        if (ended.signal.aborted) return
+        setPolled({ ...latest, key })
+      }
+      const pauseMs = Math.max(pollMsMin, (performance.now() - begun) * shareOfTime)
+      timer = setTimeout(poll, Math.min(pollMsMax, pauseMs))
+    }
+    void poll()
+    return () => {
+      ended.abort()
+      clearTimeout(timer)
+    }
+  }, [key])
+  return polled.key === key ? polled : {}
+}
+
+export function problemText(error: unknown): string {
+  return error instanceof Refused ? `${error.message} ${error.advice}` : String(error)
 }
 
 /** The current time, updated regularly, for ages. */

@@ -32,7 +32,7 @@ export function href(...parts: readonly string[]): string {
  * again.
  */
 export function hrefWith(
-  { path, query }: PageLocation,
+  { path, query }: Parsed,
   changes: Readonly<Record<string, string>>,
 ): string {
   const changed = new URLSearchParams(query)

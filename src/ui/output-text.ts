@@ -43,20 +43,33 @@ export function spansOf(line: string): Span[] {
   return spans.length > 0 ? spans : [{ text: '', look: '' }]
 }
 
-/** Joins pieces of a file into lines. A piece may end within a character or a line. */
-export class LineReader {
-  readonly #decoder = new TextDecoder()
-  #rest = ''
+/** The text that a line shows, without colours. */
+export function plainText(line: string): string {
+  return spansOf(line)
+    .map(({ text }) => text)
+    .join('')
+}
 
-  /** Returns the lines that a piece completes. */
-  read(data: Uint8Array): string[] {
-    const lines = (this.#rest + this.#decoder.decode(data, { stream: true })).split('\n')
-    this.#rest = lines.pop() ?? ''
-    return lines
-  }
+export interface Line {
+  /** Position of its first byte in the file. */
+  readonly offset: number
+  readonly text: string
+}
 
-  /** The text after the last line break. */
-  get rest(): string {
-    return this.#rest
-  }
+/** @param offset position of `data` in the file */
+export function linesOf(data: Uint8Array, offset: number): Line[] {
+  // `stream` holds back a character whose last bytes have not been written yet.
+  const texts = new TextDecoder().decode(data, { stream: true }).split('\n')
+  return lineEnds(data).map((_, index, ends) => ({
+    offset: offset + (ends[index - 1] ?? 0),
+    text: texts[index] ?? '',
+  }))
+}
+
+/** The position after each line. The last line needs no line break. */
+export function lineEnds(data: Uint8Array): number[] {
+  const ends: number[] = []
+  for (let end = 0; end < data.length; ends.push(end))
+    end = data.indexOf(0x0a, end) + 1 || data.length
+  return ends
 }

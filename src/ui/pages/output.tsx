@@ -1,178 +1,108 @@
 /** The output of a task: starts at its end, and follows it. */
 
+import type { Child } from 'hono/jsx'
 import { useEffect, useRef, useState } from 'hono/jsx/dom'
-import { Refused, readPiece } from '../calls.ts'
+import { parseLocation } from '../address.ts'
 import { Field, Toggle } from '../fields.tsx'
-import { bytes, count } from '../format.ts'
+import { bytes, count, plural } from '../format.ts'
 import { Choice, fieldLinks } from '../links.tsx'
 import { hrefWith, type PageLocation } from '../location.ts'
 import { Icon } from '../marks.tsx'
-import { LineReader, spansOf } from '../output-text.ts'
+import { type Search, useOutput, useSearch } from '../output-hooks.ts'
+import { endOf } from '../output-reader.ts'
+import { type Line, spansOf } from '../output-text.ts'
 import type { TaskFiles } from '../view-models/index.ts'
-
-const pieceBytes = 256 * 1024
-/** Number of lines kept in the page. The whole file can be downloaded. */
-const linesMax = 5000
-const pauseMsMin = 300
-const pauseMsMax = 2000
-
-interface Text {
-  readonly lines: readonly string[]
-  /** Offset of the first line in the file. */
-  readonly from: number
-  /** Undefined until the file has been read. */
-  readonly file?: { readonly size: number; readonly download: string }
-  readonly problem?: string
-}
-
-/** Reads a file from its end on, and everything appended until the task has ended. */
-function useTail(agent: string, path: string, over: boolean, lastBytes: number): Text | undefined {
-  const [text, setText] = useState<Text>()
-  const isOver = useRef(over)
-  isOver.current = over
-  useEffect(() => {
-    setText(undefined)
-    let [timer, ended, pauseMs] = [0, false, pauseMsMin]
-    let next = -lastBytes
-    let reader = new LineReader()
-    const look = async () => {
-      // Checked before the file is read, so that output written in between is included.
-      const last = isOver.current
-      try {
-        const piece = await readPiece(agent, path, next, pieceBytes)
-        if (ended) return
-        const isFirst = next < 0
-        if (piece.size < piece.offset) {
-          // The file has started anew.
-          ;[next, reader] = [0, new LineReader()]
-          timer = setTimeout(look, pauseMsMin)
-          return
-        }
-        next = piece.offset + piece.data.length
-        const added = reader.read(piece.data)
-        // The first line of a tail is usually incomplete.
-        if (isFirst && piece.offset > 0) added.shift()
-        setText((known) => {
-          const before = isFirst || !known ? [] : known.lines.slice(0, -1)
-          const lines = [...before, ...added, reader.rest].slice(-linesMax)
-          const file = { size: piece.size, download: piece.download }
-          return { lines, from: isFirst ? piece.offset : (known?.from ?? 0), file }
-        })
-        const isBehind = next < piece.size
-        if (!isBehind && last) return
-        pauseMs = piece.data.length > 0 ? pauseMsMin : Math.min(pauseMsMax, pauseMs * 1.5)
-        timer = setTimeout(look, isBehind ? 0 : pauseMs)
-      } catch (error) {
-        if (ended) return
-        const isMissing = error instanceof Refused && error.code === 'NOT_FOUND'
-        // The output of a task appears only when it starts.
-        const isExpected = isMissing && !last && /\/std(out|err)$/.test(path)
-        const problem =
-          error instanceof Refused
-            ? `${error.message} ${isMissing ? '' : error.advice}`
-            : String(error)
-        setText((known) => ({ lines: [], from: 0, ...known, ...(!isExpected && { problem }) }))
-        if (!last) timer = setTimeout(look, pauseMsMax)
-      }
-    }
-    look()
-    return () => {
-      ended = true
-      clearTimeout(timer)
-    }
-  }, [agent, path, lastBytes])
-  return text
-}
 
 export function Output({ task, location }: { task: TaskFiles; location: PageLocation }) {
   const file = location.query.get('file') ?? 'stdout'
+  const outputs = fieldLinks(location, 'file', { stdout: 'stdout', stderr: 'stderr' }, 'stdout')
+  const other = [hrefWith(location, {}), file.slice(file.lastIndexOf('/') + 1), true] as const
+  return (
+    <FileOutput key={file} task={task} file={file}>
+      <Choice links={file.startsWith('/') ? [...outputs, other] : outputs} />
+    </FileOutput>
+  )
+}
+
+interface FileOutputProps {
+  readonly task: TaskFiles
+  readonly file: string
+  /** Links to other files. */
+  readonly children: Child
+}
+
+function FileOutput({ task, file, children }: FileOutputProps) {
   const path = file.startsWith('/') ? file : `${task.sandbox}/${file}`
-  const [tailBytes, setTailBytes] = useState(pieceBytes)
-  const text = useTail(task.agent, path, task.over, tailBytes)
   const [wrap, setWrap] = useState(false)
   const [follow, setFollow] = useState(true)
   const [find, setFind] = useState('')
-  const [hit, setHit] = useState(0)
-  const [seen, setSeen] = useState(0)
+  /** Offset of the current hit. */
+  const [hit, setHit] = useState<number>()
+  /** The line to scroll to. A new object scrolls again. */
+  const [target, setTarget] = useState<{ offset: number }>()
+  /** The size of the file when the page last followed it. */
+  const seen = useRef(0)
   const box = useRef<HTMLDivElement>(null)
-  // Empty text after the last line break is not a line.
-  const lines = text?.lines.at(-1) === '' ? text.lines.slice(0, -1) : (text?.lines ?? [])
-  const wanted = find.toLowerCase()
-  const hits =
-    wanted === ''
-      ? []
-      : lines.flatMap((line, index) => (line.toLowerCase().includes(wanted) ? [index] : []))
-  const current = hits.length === 0 ? -1 : hits[(hits.length + hit) % hits.length]
+  const { reader, problem, show } = useOutput(task, path, follow)
+  const { excerpt, lines } = reader
+  const size = excerpt?.size ?? 0
+  const from = excerpt?.offset ?? 0
+  const to = excerpt ? endOf(excerpt) : 0
+  const search = useSearch(task.agent, path, find, size)
+  const indexOf = (offset: number) => lines.findLastIndex((line) => line.offset <= offset)
+  if (follow) seen.current = size
 
+  const move = async (moving: Promise<void>, offset: number) => {
+    setFollow(false)
+    if (await show(moving)) setTarget({ offset })
+  }
+  const goToHit = (offset: number) => {
+    setHit(offset)
+    void move(reader.reach(offset), offset)
+  }
+  const lastHit = search.found?.hits.at(-1)
   useEffect(() => {
-    if (!follow || !box.current) return
-    box.current.scrollTop = box.current.scrollHeight
-    setSeen(lines.length)
-  }, [text, follow, wrap])
+    if (hit === undefined && lastHit !== undefined) goToHit(lastHit)
+  }, [hit, lastHit])
   useEffect(() => {
-    if (current !== undefined && current >= 0) {
-      box.current?.querySelector('mark.current')?.scrollIntoView({ block: 'center' })
-    }
-  }, [current, find])
+    if (follow && box.current) box.current.scrollTop = box.current.scrollHeight
+  }, [lines, follow, wrap])
+  useEffect(() => {
+    const line = target && box.current?.querySelectorAll('.block > div')[indexOf(target.offset)]
+    if (line) center(line, box.current!)
+  }, [target])
 
   const scrolled = () => {
     const { scrollHeight, scrollTop, clientHeight } = box.current!
-    setFollow(scrollHeight - scrollTop - clientHeight < 30)
+    const isAtBottom = scrollHeight - scrollTop - clientHeight < 30
+    if (!isAtBottom) setFollow(false)
+    else if (to >= size && find === '') setFollow(true)
   }
-  const step = (by: number) => {
-    setFollow(false)
-    setHit(hit + by)
-  }
-  const outputs = fieldLinks(location, 'file', { stdout: 'stdout', stderr: 'stderr' }, 'stdout')
-  const other = [hrefWith(location, {}), file.slice(file.lastIndexOf('/') + 1), true] as const
-  const fresh = Math.max(0, lines.length - seen)
+  const fresh = lines.filter(({ offset }) => offset >= seen.current).length
   return (
     <>
       <div class="tools">
-        <Choice links={file.startsWith('/') ? [...outputs, other] : outputs} />
-        <Field
-          type="search"
-          placeholder="Find"
-          aria-label="Find in the output"
-          value={find}
+        {children}
+        <Finder
+          text={find}
           change={(text) => {
             setFind(text)
-            setHit(-1)
-            setFollow(false)
+            setHit(undefined)
           }}
-          onKeyDown={({ key, shiftKey }) => key === 'Enter' && step(shiftKey ? 1 : -1)}
+          search={search}
+          hit={hit}
+          goToHit={goToHit}
         />
-        <span class="small muted" role="status">
-          {find !== '' &&
-            (hits.length === 0
-              ? 'not found'
-              : `${hits.indexOf(current ?? -1) + 1} of ${count(hits.length)}`)}
-        </span>
-        {hits.length > 1 && (
-          <>
-            <button
-              type="button"
-              class="icon-button"
-              aria-label="Hit before"
-              onClick={() => step(-1)}
-            >
-              <Icon name="up" />
-            </button>
-            <button type="button" class="icon-button" aria-label="Next hit" onClick={() => step(1)}>
-              <Icon name="down" />
-            </button>
-          </>
-        )}
         <span class="gap" />
         <Toggle label="Wrap" data-key="w" checked={wrap} change={setWrap} />
         <Toggle label="Follow" data-key="f" checked={follow} change={setFollow} />
-        {text?.file && (
-          <a class="button" href={text.file.download} download>
-            Download <span class="not-phone">{bytes(text.file.size)}</span>
+        {excerpt && (
+          <a class="button" href={excerpt.download} download>
+            Download <span class="not-phone">{bytes(size)}</span>
           </a>
         )}
       </div>
-      {text?.problem && <p class="refused">{text.problem}</p>}
+      {(problem || search.problem) && <p class="refused">{problem || search.problem}</p>}
       <div class="output-frame">
         <div
           ref={box}
@@ -183,29 +113,121 @@ export function Output({ task, location }: { task: TaskFiles; location: PageLoca
           aria-label={`${file} of ${task.name || task.id}`}
           onScroll={scrolled}
         >
-          {text && text.from > 0 && (
-            <p>
+          {from > 0 && (
+            <p key="earlier">
               <button
                 type="button"
                 class="button small"
-                onClick={() => setTailBytes(tailBytes * 4)}
+                onClick={() => move(reader.earlier(), from)}
               >
                 Earlier lines
               </button>
             </p>
           )}
-          <Lines lines={lines} wanted={wanted} current={current ?? -1} />
-          {text && !text.problem && lines.length === 0 && (
+          <Lines
+            key="lines"
+            lines={lines}
+            wanted={find.toLowerCase()}
+            current={hit === undefined || hit >= to ? -1 : indexOf(hit)}
+          />
+          {to < size && (
+            <p key="later">
+              <button type="button" class="button small" onClick={() => move(reader.later(), to)}>
+                Later lines
+              </button>
+            </p>
+          )}
+          {!problem && lines.length === 0 && (excerpt || !task.over) && (
             <p class="muted">{task.over ? 'There is no output.' : 'Nothing yet.'}</p>
           )}
         </div>
-        {!follow && fresh > 0 && (
+        {!follow && (to < size || fresh > 0) && (
           <button type="button" class="button more" onClick={() => setFollow(true)}>
             <Icon name="down" />
-            {count(fresh)} new lines
+            {to < size ? 'Go to the end' : plural(fresh, 'new line')}
           </button>
         )}
       </div>
+      {to - from < size && (
+        <p class="foot">
+          <span>
+            Showing {plural(lines.length, 'line')}
+            {from > 0 && `. ${bytes(from)} come before them`}
+            {to < size && `. ${bytes(size - to)} come after them`}.
+          </span>
+          {from > 0 && (
+            <button type="button" class="button small" onClick={() => move(reader.reach(0), 0)}>
+              Go to the start
+            </button>
+          )}
+        </p>
+      )}
+    </>
+  )
+}
+
+/** Scrolls only the box, unlike `scrollIntoView`. */
+function center(line: Element, box: HTMLElement): void {
+  const mark = line.querySelector('mark.current')
+  const own = (mark ?? line).getBoundingClientRect()
+  const frame = box.getBoundingClientRect()
+  box.scrollTop += own.top - frame.top - frame.height / 2
+  if (mark) box.scrollLeft += own.left - frame.left - frame.width / 2
+}
+
+interface FinderProps {
+  readonly text: string
+  readonly change: (text: string) => void
+  readonly search: Search
+  readonly hit: number | undefined
+  readonly goToHit: (offset: number) => void
+}
+
+function Finder({ text, change, search, hit, goToHit }: FinderProps) {
+  const { found, isBusy, goOn } = search
+  const hits = found?.hits ?? []
+  const index = hit === undefined ? -1 : hits.indexOf(hit)
+  const step = (by: number) => {
+    const next = hits.at((index + by) % hits.length)
+    if (next !== undefined) goToHit(next)
+  }
+  const isPartial = found !== undefined && found.from > 0
+  return (
+    <>
+      <Field
+        type="search"
+        placeholder="Find"
+        aria-label="Find in the output"
+        value={text}
+        change={change}
+        onKeyDown={({ key, shiftKey }) => key === 'Enter' && step(shiftKey ? 1 : -1)}
+      />
+      <span class="small muted" role="status">
+        {found === undefined && isBusy && 'searching …'}
+        {found &&
+          (hits.length === 0 ? 'not found' : `${count(index + 1)} of ${count(hits.length)}`)}
+        {isPartial && ` in the last ${bytes(found.to - found.from)}`}
+      </span>
+      {isPartial && (
+        <button type="button" class="button small" disabled={isBusy} onClick={goOn}>
+          Search earlier lines
+        </button>
+      )}
+      {hits.length > 1 && (
+        <>
+          <button
+            type="button"
+            class="icon-button"
+            aria-label="Hit before"
+            onClick={() => step(-1)}
+          >
+            <Icon name="up" />
+          </button>
+          <button type="button" class="icon-button" aria-label="Next hit" onClick={() => step(1)}>
+            <Icon name="down" />
+          </button>
+        </>
+      )}
     </>
   )
 }
@@ -214,7 +236,7 @@ export function Output({ task, location }: { task: TaskFiles; location: PageLoca
 const blockLines = 100
 
 interface LinesProps {
-  readonly lines: readonly string[]
+  readonly lines: readonly Line[]
   readonly wanted: string
   readonly current: number
 }
@@ -226,7 +248,12 @@ function Lines({ lines, wanted, current }: LinesProps) {
     blocks.push(
       <div key={from} class="block" style={{ 'contain-intrinsic-height': `${part.length * 20}px` }}>
         {part.map((line, index) => (
-          <Line key={index} line={line} wanted={wanted} isCurrent={from + index === current} />
+          <LineText
+            key={index}
+            line={line.text}
+            wanted={wanted}
+            isCurrent={from + index === current}
+          />
         ))}
       </div>,
     )
@@ -234,7 +261,15 @@ function Lines({ lines, wanted, current }: LinesProps) {
   return <>{blocks}</>
 }
 
-function Line({ line, wanted, isCurrent }: { line: string; wanted: string; isCurrent: boolean }) {
+function LineText({
+  line,
+  wanted,
+  isCurrent,
+}: {
+  line: string
+  wanted: string
+  isCurrent: boolean
+}) {
   return (
     <div>
       {spansOf(line).map(({ text, look }, index) => (
@@ -269,24 +304,25 @@ const summaryLines = 8
 export function LastLines({ task, whole }: { task: TaskFiles; whole: string }) {
   const failed = task.over && task.state !== 'TASK_FINISHED'
   const file = failed ? 'stderr' : 'stdout'
-  const text = useTail(task.agent, `${task.sandbox}/${file}`, task.over, summaryBytes)
-  const lines = (text?.lines ?? []).filter(
-    (line, index, all) => line !== '' || index < all.length - 1,
-  )
+  const { reader, problem } = useOutput(task, `${task.sandbox}/${file}`, true, summaryBytes)
+  const { lines } = reader
   return (
     <section class="section">
       <div class="heading">
         <h2>Last lines of {file}</h2>
         <span class="gap" />
-        <a class="link small" href={whole}>
+        <a
+          class="link small"
+          href={hrefWith(parseLocation(whole.slice(1)), { file: failed ? file : '' })}
+        >
           Whole output
         </a>
       </div>
       <pre tabindex={0}>
         {lines.slice(-summaryLines).map((line, index) => (
-          <Line key={index} line={line} wanted="" isCurrent={false} />
+          <LineText key={index} line={line.text} wanted="" isCurrent={false} />
         ))}
-        {lines.length === 0 && <span class="muted">{text?.problem ?? 'Nothing.'}</span>}
+        {lines.length === 0 && <span class="muted">{problem || 'Nothing.'}</span>}
       </pre>
     </section>
   )

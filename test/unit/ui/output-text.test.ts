@@ -1,16 +1,16 @@
-import { LineReader, spansOf } from '../../../src/ui/output-text.ts'
+import { linesOf, spansOf } from '../../../src/ui/output-text.ts'
 import { visible } from '../../../src/ui/visible-text.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('output in the web pages')
 const bytes = (text: string) => new TextEncoder().encode(text)
 
-test('lines and characters split between two pieces are joined', () => {
-  const reader = new LineReader()
-  const data = bytes('one\nzwölf\nrest')
-  assert.equal(reader.read(data.subarray(0, 7)), ['one'])
-  assert.equal(reader.read(data.subarray(7)), ['zwölf'])
-  assert.is(reader.rest, 'rest')
+test('lines have their offsets in bytes, and half a character is held back', () => {
+  assert.equal(linesOf(bytes('zwölf\n\nZöe').subarray(0, -2), 100), [
+    { offset: 100, text: 'zwölf' },
+    { offset: 107, text: '' },
+    { offset: 108, text: 'Z' },
+  ])
 })
 
 test('terminal colours are shown, and other sequences are left out', () => {
