@@ -24,3 +24,8 @@ function decoded(part: string): string {
 export function link(...parts: readonly string[]): string {
   return `/${parts.map(encodeURIComponent).join('/')}`
 }
+
+/** Names one run of a task, since a framework may use an id again. */
+export function taskKey(task: { framework: string; id: string; begun: number }): string {
+  return link(task.framework, task.id, String(task.begun))
+}

@@ -1,10 +1,12 @@
 /** Search for everything with a name, opened by `/` on any page. */
 
-import { useEffect, useState } from 'hono/jsx/dom'
+import { useState } from 'hono/jsx/dom'
 import { read } from './calls.ts'
 import { Dialog } from './dialog.tsx'
+import { useEffect } from './effect.ts'
 import { valueIn } from './fields.tsx'
 import { stateLabel } from './format.ts'
+import { problemText } from './live.ts'
 import { MarkOf } from './marks.tsx'
 import type { SearchResult } from './view-models/index.ts'
 
@@ -14,12 +16,14 @@ const titles = {
   task: 'Tasks',
   agent: 'Agents',
   framework: 'Frameworks',
+  entity: 'Entities',
 } as const
 const pauseMs = 120
 
 export function Find({ close }: { close: () => void }) {
   const [text, setText] = useState('')
   const [found, setFound] = useState<readonly SearchResult[]>()
+  const [problem, setProblem] = useState('')
   const [chosen, setChosen] = useState(0)
   useEffect(() => {
     if (text.trim() === '') return setFound(undefined)
@@ -27,9 +31,12 @@ export function Find({ close }: { close: () => void }) {
     const timer = setTimeout(async () => {
       try {
         setFound(await read<SearchResult[]>('find', { q: text }, ended.signal))
+        setProblem('')
         setChosen(0)
-      } catch {
-        if (!ended.signal.aborted) setFound([])
+      } catch (error) {
+        if (ended.signal.aborted) return
+        setFound([])
+        setProblem(problemText(error))
       }
     }, pauseMs)
     return () => {
@@ -56,12 +63,16 @@ export function Find({ close }: { close: () => void }) {
         aria-controls="found"
         aria-activedescendant={found?.length ? `found-${chosen}` : undefined}
         aria-label="Find anything"
-        placeholder="Service, job, task, agent or framework"
+        placeholder="Service, job, task, agent, framework or entity"
         value={text}
         onInput={(event) => setText(valueIn(event))}
         onKeyDown={press}
       />
       <div id="found" role="listbox" aria-label="Found">
+        {problem && <p class="group">{problem}</p>}
+        {found?.length === 1 && (
+          <p class="group">No service, job, task, agent or framework matches.</p>
+        )}
         {found?.map((finding, index) => (
           <>
             {found[index - 1]?.kind !== finding.kind && (
@@ -79,13 +90,12 @@ export function Find({ close }: { close: () => void }) {
               onClick={() => open(finding)}
               onPointerMove={() => setChosen(index)}
             >
-              <MarkOf state={finding.state} />
+              {finding.state !== undefined && <MarkOf state={finding.state} />}
               <b>{finding.name}</b>
-              <span>{finding.text || stateLabel(finding.state)[1]}</span>
+              <span>{finding.text || (finding.state && stateLabel(finding.state)[1])}</span>
             </button>
           </>
         ))}
-        {found?.length === 0 && <p class="group">No results for “{text}”.</p>}
       </div>
       <footer>
         <span>

@@ -3,8 +3,9 @@
  * page, so a missed message does no harm.
  */
 
-import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { useRef, useState } from 'hono/jsx/dom'
 import { Refused } from './calls.ts'
+import { useEffect } from './effect.ts'
 import { followEvents } from './event-stream.ts'
 import { setDenied } from './permissions.ts'
 import type { Frame, View, ViewUpdate } from './view-models/index.ts'

@@ -1,6 +1,7 @@
 /** Keeps the excerpt of a file, and the search in it, up to date while a page shows them. */
-import { useEffect, useMemo, useRef, useState } from 'hono/jsx/dom'
+import { useMemo, useRef, useState } from 'hono/jsx/dom'
 import { Refused, readPiece } from './calls.ts'
+import { useEffect } from './effect.ts'
 import { problemText } from './live.ts'
 import { type Found, joinFound, OutputReader, searchBack } from './output-reader.ts'
 import type { TaskFiles } from './view-models/index.ts'

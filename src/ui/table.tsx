@@ -1,8 +1,9 @@
 /** Tables with rows that update in place. Their order, filters and page are in the address. */
 
 import type { Child } from 'hono/jsx'
-import { memo, useEffect, useRef, useState } from 'hono/jsx/dom'
+import { memo, useRef, useState } from 'hono/jsx/dom'
 import { Command, Copy, EmptyState } from './components.tsx'
+import { useEffect } from './effect.ts'
 import { Checkbox, Field } from './fields.tsx'
 import { count, plural, sentence, stateLabel } from './format.ts'
 import { now } from './live.ts'
@@ -163,8 +164,8 @@ const DrawnRow = memo(
           <Checkbox aria-label="Select" checked={isChosen} change={choose} />
         </td>
       )}
-      {columns.map(({ look: own = '', cell }, index) => (
-        <td key={index} class={own}>
+      {columns.map(({ title, look: own = '', cell }, index) => (
+        <td key={index} class={own} data-label={typeof title === 'string' ? title : undefined}>
           {cell(row)}
         </td>
       ))}
@@ -178,33 +179,41 @@ const DrawnRow = memo(
     before.columns.every((column, index) => column === next.columns[index]),
 )
 
+interface StableRows<Row> {
+  readonly rows: readonly Row[]
+  /** Rows that are shown, although the list no longer has them. */
+  readonly left: readonly Row[]
+  /** Number of rows that wait, and the function that shows them. */
+  readonly fresh: number
+  readonly show: () => void
+}
+
 /**
- * Keeps rows in place while the user reads, that is, after scrolling or with the pointer over them.
- * Known rows then change in place, and new ones wait. A list ordered by time of change loses only
- * unchanged rows.
+ * Keeps rows in place after the user has scrolled, or while `held`. Known rows then change in place,
+ * and new ones wait. The list has no news of the rows in `left`: the caller must update or hide them.
  */
 export function useStableRows<Row>(
-  rows: readonly Row[],
+  { rows, query }: Pagination & { readonly rows: readonly Row[] },
   keyOf: (row: Row) => string,
-  question: string,
   held: boolean,
-): { rows: readonly Row[]; fresh: number; show: () => void } {
-  const kept = useRef<{ question: string; rows: readonly Row[] }>({ question: '', rows: [] })
+): StableRows<Row> {
+  const kept = useRef<{ query?: string; rows: readonly Row[] }>({ rows: [] })
   const [, redraw] = useState(0)
   const isScrolled = scrollY > 120
-  if (kept.current.question !== question || !(held || isScrolled)) {
-    kept.current = { question, rows }
-    return { rows, fresh: 0, show: () => {} }
+  if (kept.current.query !== query || !(held || isScrolled)) {
+    kept.current = { query, rows }
+    return { rows, left: [], fresh: 0, show: () => {} }
   }
   const latest = new Map(rows.map((row) => [keyOf(row), row]))
   const steady = kept.current.rows.map((row) => latest.get(keyOf(row)) ?? row)
   const shown = new Set(steady.map(keyOf))
-  kept.current = { question, rows: steady }
+  kept.current = { query, rows: steady }
   return {
     rows: steady,
+    left: steady.filter((row) => !latest.has(keyOf(row))),
     fresh: rows.filter((row) => !shown.has(keyOf(row))).length,
     show() {
-      kept.current = { question: '', rows: [] }
+      kept.current = { rows: [] }
       scrollTo(0, 0)
       redraw((times) => times + 1)
     },
@@ -257,7 +266,7 @@ export function Facets({ facets, location }: { facets: readonly Facet[]; locatio
 }
 
 function FacetMenu({ facet, location }: { facet: Facet; location: PageLocation }) {
-  const { field, title, values } = facet
+  const { field, title, values, total } = facet
   const menu = useRef<HTMLDetailsElement>(null)
   const [isOpen, setOpen] = useState(false)
   const [text, setText] = useState('')
@@ -310,6 +319,12 @@ function FacetMenu({ facet, location }: { facet: Facet; location: PageLocation }
                 <span>{count(entries)}</span>
               </a>
             ))}
+          {total > values.length && (
+            <p class="partial">
+              The {count(values.length)} most frequent of {count(total)}. Filter the list to see
+              others.
+            </p>
+          )}
         </div>
       )}
     </details>
@@ -324,20 +339,25 @@ interface TableFooterProps {
   readonly command?: string
   /** The command that creates the first one. */
   readonly begin?: string
+  /** Fields of the address that are not filters. */
+  readonly kept?: readonly string[]
   /** Data that can be copied as JSON. */
   readonly rows?: readonly unknown[]
 }
 
 /** The current page and its links to others, and the equivalent command. */
-export function TableFooter({ part, location, noun, command, begin, rows }: TableFooterProps) {
-  const { from, size, matching, total } = part
+export function TableFooter(props: TableFooterProps) {
+  const { part, location, noun, command, begin, kept = [], rows } = props
+  const { from, size, matching, total, isCut } = part
   if (matching === 0) {
+    const filters = [...location.query.keys()].filter((field) => !kept.includes(field))
+    const unfiltered = hrefWith(location, Object.fromEntries(filters.map((field) => [field, ''])))
     return (
       <EmptyState>
         {total === 0 ? `There are no ${noun}s.` : `No ${noun} matches. There are ${count(total)}. `}
         {total === 0 && begin && <Command>{begin}</Command>}
         {total > 0 && (
-          <a class="button" href={href(...location.path)}>
+          <a class="button" href={unfiltered}>
             Clear the filter
           </a>
         )}
@@ -346,28 +366,50 @@ export function TableFooter({ part, location, noun, command, begin, rows }: Tabl
   }
   const page = Math.floor(from / size) + 1
   const last = Math.ceil(matching / size)
-  const to = (wanted: number) => {
-    const address = hrefWith(location, {})
-    return wanted === 1 ? address : `${address}${address.includes('?') ? '&' : '?'}page=${wanted}`
-  }
+  const to = (wanted: number) =>
+    wanted === page || wanted < 1 || wanted > last
+      ? undefined
+      : hrefWith(location, { page: wanted === 1 ? '' : String(wanted) })
   return (
     <footer class="foot">
+      {last > 1 && (
+        <PageLinks
+          links={{ First: to(1), Previous: to(page - 1), Next: to(page + 1), Last: to(last) }}
+        />
+      )}
       <span>
         {last > 1 && `${count(from + 1)} to ${count(Math.min(matching, from + size))} of `}
+        {isCut && 'the first '}
         {plural(matching, noun)}
-        {matching < total && ` that match, of ${count(total)}`}
+        {isCut
+          ? `. There are ${count(total)}, and the filter searches all of them.`
+          : matching < total && ` that ${matching === 1 ? 'matches' : 'match'}, of ${count(total)}`}
       </span>
-      {last > 1 && (
-        <nav class="parts" aria-label="Parts of the list">
-          {page > 1 && <a href={to(page - 1)}>Previous</a>}
-          {page < last && <a href={to(page + 1)}>Next</a>}
-          {page < last && last > 2 && <a href={to(last)}>Last</a>}
-        </nav>
-      )}
       <span class="gap" />
       {command && <Copy text={command}>Copy as command</Copy>}
       {rows && <Copy text={() => JSON.stringify(rows, undefined, 2)}>Copy as JSON</Copy>}
     </footer>
+  )
+}
+
+/**
+ * Links to other pages of a list, by their titles. A link without an address is disabled, but keeps
+ * its place, so that no other link moves under the pointer or takes the focus.
+ */
+export function PageLinks({ links }: { links: Readonly<Record<string, string | undefined>> }) {
+  return (
+    <nav class="parts" aria-label="Parts of the list">
+      {Object.entries(links).map(([title, address]) => (
+        <a
+          key={title}
+          href={address}
+          aria-disabled={address === undefined ? 'true' : undefined}
+          tabindex={address === undefined ? -1 : 0}
+        >
+          {title}
+        </a>
+      ))}
+    </nav>
   )
 }
 

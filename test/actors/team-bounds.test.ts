@@ -110,7 +110,7 @@ test("the events of one team do not push out another team's from a gateway", () 
   }
   update('shop~bill-0-0123abcd')
   for (let index = 0; index < 13_000; index++) update(`lab~sweep-${index}-0123abcd`)
-  assert.is(history.eventCount, 10_000)
+  assert.is(history.eventIds().length, 10_000)
   assert.match(JSON.stringify(history.event(1)), 'shop~bill')
 })
 

@@ -440,6 +440,7 @@ export const pageRouteRows: readonly RouteRow[] = [
   ['GET /why?framework={framework}', 'reads', 'nothing'],
   ['GET /usage?agent={agent}&container={container}', 'reads', 'nothing'],
   ['GET /find?q=pay', 'reads', 'hide'],
+  ['GET /tasks?keys=/{framework}/{task}/0', 'reads', 'nothing'],
   ['GET /files?agent={agent}&path={sandbox}', 'reads', 'deny'],
   ['GET /file?agent={agent}&path={sandbox}/stdout', 'reads', 'deny'],
   ['GET /download?agent={agent}&path={sandbox}/stdout', 'reads', 'deny'],

@@ -1,4 +1,5 @@
 /** A made-up node for pages-world.ts: one master with its actors, its log lines and its report on the replicas. */
+import { CallRefused } from '../../actors/gateway/http/responses.ts'
 import { subjects } from '../../protocol/subjects.ts'
 
 const node = 'master-1'
@@ -33,6 +34,21 @@ export function nodeAnswers(name: string, nowMs: number) {
     },
     ...Object.fromEntries(['master-2', 'master-3'].map((other) => [nodeActors(other), {}])),
     [nodeLog(node)]: { node, level: 'info', lines: [line] },
+    // These two nodes do not announce themselves, so only their addresses lead to them.
+    [nodeActors('crowded')]: {
+      actors: Array.from({ length: 400 }, (_, index) => ({
+        ...actor,
+        id: `w-${index}`,
+        label: 'worker',
+        ...(index === 377 && { busy: 0, restarts: 1 }),
+      })),
+      truncated: 0,
+      backlog: 0,
+      dead_letters: { count: 0, last: [] },
+    },
+    get [nodeActors('stopped')](): object {
+      throw new CallRefused({ code: 'NO_RESPONDERS', message: 'nobody listens' })
+    },
   }
   const replicas = [node, 'master-2', 'master-3'].map((each, at) => ({
     node: each,

@@ -7,7 +7,7 @@ import { link } from '../../../src/ui/address.ts'
 import type { EventRow } from '../../../src/ui/view-models/index.ts'
 import type { Contents } from '../mirror/index.ts'
 import type { History, ReceivedEvent } from './history.ts'
-import { frameworkName } from './rows.ts'
+import { frameworkName, hostName } from './rows.ts'
 
 type Words = Pick<EventRow, 'kind' | 'state' | 'name' | 'link' | 'text'>
 
@@ -20,7 +20,7 @@ export function eventRow(
 }
 
 function words(event: ClusterEvent, contents: Contents, history: History): Words {
-  const host = (id: string) => contents.agents.get(id)?.agent_info.hostname ?? history.hostOf(id)
+  const host = (id: string) => hostName(id, { contents, history })
   const agent = (id: string, state: string, text: string): Words => ({
     kind: 'agent',
     state,

@@ -49,7 +49,7 @@ export class History {
   /** Hosts of agents by id, to name those that have left. */
   readonly #hosts: Map<string, string>
   /** Of the whole cluster: show them only to logins that may read metrics. */
-  readonly #samples: Array<{ at: number; values: ReadonlyMap<string, number> }>
+  readonly #samples: Array<{ at: number; values: ReadonlyMap<string, number>; omitted: number }>
   /** Of all roles: show only those that pass `seesRole`. */
   readonly shares: ShareHistory
   /** Nodes of all masters, according to the last leader. */
@@ -75,8 +75,17 @@ export class History {
     return this.#filter?.seesRole(role) ?? true
   }
 
-  get eventCount(): number {
-    return this.#filter === undefined ? this.#events.size : this.events(eventsMax).length
+  /** Whether older events have made room for newer ones. */
+  get hasDroppedEvents(): boolean {
+    const whole = this.#filter?.whole ?? this
+    return whole.#nextId - 1 > whole.#events.size
+  }
+
+  /** The ids of all events, newest first. */
+  eventIds(): number[] {
+    const stored = [...(this.#filter?.whole ?? this).#events].reverse()
+    const seen = this.isFiltered ? stored.filter(([, data]) => this.#read(data)) : stored
+    return seen.map(([id]) => id)
   }
 
   /** Keeps `data`, which must not be a view into a larger frame. */
@@ -87,15 +96,14 @@ export class History {
     if (event !== undefined) this.#noteAgent(event, nowMs)
   }
 
-  /** The latest events of these kinds, newest first. */
-  events(count: number, wanted: (event: ClusterEvent) => boolean = () => true): ReceivedEvent[] {
+  /** The latest events up to the id `until`, newest first. */
+  events(count: number, until = Number.POSITIVE_INFINITY): ReceivedEvent[] {
     const found: ReceivedEvent[] = []
     const stored = [...(this.#filter?.whole ?? this).#events]
     for (let index = stored.length - 1; index >= 0 && found.length < count; index--) {
       const [id, data] = stored[index]!
-      const event = this.#read(data)
-      if (event === undefined || !wanted(event)) continue
-      found.push({ id, at: event.timestamp * 1000, event })
+      const event = id <= until ? this.#read(data) : undefined
+      if (event !== undefined) found.push({ id, at: event.timestamp * 1000, event })
     }
     return found
   }
@@ -113,13 +121,18 @@ export class History {
 
   sample(values: ReadonlyMap<string, number>, nowMs: number): void {
     const kept = values.size <= metricsMax ? values : mostUseful(values)
-    this.#samples.push({ at: nowMs, values: kept })
+    this.#samples.push({ at: nowMs, values: kept, omitted: values.size - kept.size })
     if (this.#samples.length > samplesMax) this.#samples.shift()
   }
 
   /** The latest values by name. */
   get latest(): ReadonlyMap<string, number> {
     return this.#samples.at(-1)?.values ?? new Map()
+  }
+
+  /** Number of metrics that the latest sample had no room for. */
+  get omittedMetrics(): number {
+    return this.#samples.at(-1)?.omitted ?? 0
   }
 
   get from(): number | undefined {

@@ -25,6 +25,7 @@ import { search } from './search.ts'
 import { withTimeout } from './timeout.ts'
 import { ViewCache } from './view-cache.ts'
 import { explainOffers } from './views/offer-reasons.ts'
+import { tasksByKey } from './views/tasks.ts'
 import { listWorkloads } from './views/workloads.ts'
 
 export { History } from './history.ts'
@@ -38,6 +39,7 @@ const schedulerMs = 500
 export const dataEndpoints = [
   'live',
   'find',
+  'tasks',
   'event',
   'why',
   'session',
@@ -82,7 +84,11 @@ export function webUi(
         mirror.read(),
         withTimeout(listWorkloads(sources, wanted), clock, schedulerMs),
       ])
-      return json(search(wanted, contents, workloads))
+      return json(search(wanted, { contents, history }, workloads))
+    },
+    async tasks(query) {
+      const keys = (query.text('keys') ?? '').split(' ')
+      return json(tasksByKey(keys, { contents: await mirror.read(), history }))
     },
     event(query) {
       const event = history.event(query.integer('id') ?? 0)

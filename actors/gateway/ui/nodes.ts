@@ -8,7 +8,7 @@ import { byText } from './pagination.ts'
 /** How long to wait for answers, and how long to cache them. */
 const answerMs = 400
 const keptMs = 15_000
-const nodesMax = 500
+export const nodesMax = 500
 
 interface Ping {
   readonly metadata?: { readonly cluster?: unknown; readonly node?: unknown } | null

@@ -1,15 +1,28 @@
 /** Cuts long lists into pages: the browser gets the rows of one page and their total number. */
 import type { PageLocation } from '../../../src/ui/address.ts'
-import type { Facet } from '../../../src/ui/view-models/index.ts'
+import type { Facet, Pagination } from '../../../src/ui/view-models/index.ts'
 
 /** Number of rows in a page. */
 export const pageSize = 100
 
 /** The part of the matching entries that an address asks for. */
-export function partOf({ query }: PageLocation, total: number, matching: number) {
+export function partOf({ query }: PageLocation, total: number, matching: number): Pagination {
   const page = Math.floor(Number(query.get('page') ?? 1))
   const offset = page > 1 && page < 1e9 ? (page - 1) * pageSize : 0
-  return { total, matching, from: Math.min(offset, Math.max(0, matching - 1)), size: pageSize }
+  const lastOffset = Math.max(0, Math.ceil(matching / pageSize) - 1) * pageSize
+  const from = Math.min(offset, lastOffset)
+  return { total, matching, from, size: pageSize, query: query.toString() }
+}
+
+/** The page of a sorted list that an address asks for. */
+export function paginate<T, Row>(
+  location: PageLocation,
+  total: number,
+  matching: readonly T[],
+  rowOf: (entry: T) => Row,
+): Pagination & { readonly rows: Row[] } {
+  const part = partOf(location, total, matching.length)
+  return { ...part, rows: matching.slice(part.from, part.from + part.size).map(rowOf) }
 }
 
 /**
@@ -72,9 +85,10 @@ export function facetOf(
     field,
     title,
     values: most.map(([value, count]) => ({ value, label: label(value), count })),
+    total: counts.size,
   }
 }
 
-export function increment(counts: Map<string, number>, key: string): void {
+export function increment<Key>(counts: Map<Key, number>, key: Key): void {
   counts.set(key, (counts.get(key) ?? 0) + 1)
 }

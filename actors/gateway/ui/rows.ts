@@ -20,6 +20,7 @@ import type {
 } from '../../../src/ui/view-models/index.ts'
 import { entryOf } from '../entry-of.ts'
 import type { Contents, TaskRow as MirrorRow } from '../mirror/index.ts'
+import type { History } from './history.ts'
 
 /** The resources shown on the pages, in this order. */
 const names = ['cpus', 'mem', 'disk', 'gpus'] as const
@@ -185,16 +186,23 @@ function detailsOf({ resources, statuses = [], state }: Task) {
   })
 }
 
-export function taskRow(row: MirrorRow, contents: Contents): TaskRow {
-  const { id, name, state, framework, agent } = row
+/** The cluster's state, and the history, which still knows the hosts of lost agents. */
+export interface Known {
+  readonly contents: Contents
+  readonly history: History
+}
+
+export function taskRow(row: MirrorRow, known: Known): TaskRow {
+  const { id, name, state, framework, agent, begun } = row
   return {
     id,
     name,
     state,
     framework,
-    frameworkName: frameworkName(framework, contents),
+    frameworkName: frameworkName(framework, known.contents),
     agent,
-    host: hostName(agent, contents),
+    host: hostName(agent, known),
+    begun,
     ...taskDetails(row),
   }
 }
@@ -207,6 +215,6 @@ export function frameworkName(
   return framework?.framework_info.name || id
 }
 
-export function hostName(id: string, { agents }: Pick<Contents, 'agents'>): string {
-  return agents.get(id)?.agent_info.hostname || id
+export function hostName(id: string, { contents, history }: Known): string {
+  return contents.agents.get(id)?.agent_info.hostname || history.hostOf(id)
 }

@@ -3,24 +3,23 @@
 import { availabilityText, shownState } from '../../../src/health/service-state.ts'
 import { link } from '../../../src/ui/address.ts'
 import type { SearchResult } from '../../../src/ui/view-models/index.ts'
-import type { Contents } from '../mirror/index.ts'
 import { byText } from './pagination.ts'
-import { conditionOf, frameworkCondition, frameworkName, hostName } from './rows.ts'
+import { conditionOf, frameworkCondition, frameworkName, hostName, type Known } from './rows.ts'
 import type { Workloads } from './views/workloads.ts'
 
-/** Number of results of each kind. */
+/** Number of results of each kind. One more leads to the list of all. */
 const foundMax = 6
-/** The search stops after this many matches, and shows the best of them. */
+/** Beyond this many matches, only exact ones compete for the results. */
 const candidatesMax = 500
 
-/** Entries with the text in their name or id. Those that begin with it come first. */
-export function search(
-  text: string,
-  contents: Contents,
-  { services, jobs }: Workloads,
-): SearchResult[] {
+/**
+ * Entries with the text in their name or id. Those that begin with it come first. The last result
+ * leads to the search for entities, which is too costly to run after each key.
+ */
+export function search(text: string, known: Known, { services, jobs }: Workloads): SearchResult[] {
   const wanted = text.trim().toLowerCase()
   if (wanted === '') return []
+  const { contents } = known
   const { agents, frameworks, completedFrameworks, tasks } = contents
   return [
     ...best(
@@ -55,7 +54,7 @@ export function search(
         kind: 'task',
         name: name || id,
         state,
-        text: `${name === id || name === '' ? frameworkName(framework, contents) : id} on ${hostName(agent, contents)}`,
+        text: `${name === id || name === '' ? frameworkName(framework, contents) : id} on ${hostName(agent, known)}`,
         link: link('tasks', framework, id),
       }),
     ),
@@ -83,6 +82,12 @@ export function search(
         link: link('frameworks', id),
       }),
     ),
+    {
+      kind: 'entity',
+      name: `Find entities whose id begins with “${text.trim()}”`,
+      text: '',
+      link: `${link('entities')}?${new URLSearchParams({ tab: 'search', q: text.trim() })}`,
+    },
   ]
 }
 
@@ -93,16 +98,25 @@ function best<T>(
   finding: (each: T) => SearchResult,
 ): SearchResult[] {
   const found: Array<{ rank: number; name: string; each: T }> = []
+  let total = 0
   for (const each of all) {
     const ranks = names(each).flatMap((name) => {
       const index = name.toLowerCase().indexOf(wanted)
       return index === -1 ? [] : [index === 0 ? (name.length === wanted.length ? 0 : 1) : 2]
     })
-    if (ranks.length > 0) found.push({ rank: Math.min(...ranks), name: names(each)[0]!, each })
-    if (found.length >= candidatesMax) break
+    if (ranks.length === 0) continue
+    total++
+    const rank = Math.min(...ranks)
+    if (found.length < candidatesMax || rank === 0)
+      found.push({ rank, name: names(each)[0]!, each })
   }
-  return found
+  const results = found
     .sort((left, right) => left.rank - right.rank || byText(left.name, right.name))
     .slice(0, foundMax)
     .map(({ each }) => finding(each))
+  if (total <= foundMax) return results
+  const { kind } = results[0]!
+  const list = `${link(`${kind}s`)}?${new URLSearchParams({ q: wanted })}`
+  const name = `All ${total.toLocaleString('en-US')} ${kind}s that match “${wanted}”`
+  return [...results, { kind, name, text: '', link: list }]
 }

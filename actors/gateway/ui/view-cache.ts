@@ -14,6 +14,7 @@ import { sandboxView } from './task-output.ts'
 import { withTimeout } from './timeout.ts'
 import { agentsView, agentView, mapView } from './views/agents.ts'
 import { maintenanceView, offersView, rolesView } from './views/cluster.ts'
+import { entitySearchView } from './views/entity-search.ts'
 import { frameworksView, frameworkView } from './views/frameworks.ts'
 import { actorsView, eventsView, linesView, logView, metricsView } from './views/internals.ts'
 import { frameOf, overviewView } from './views/overview.ts'
@@ -21,7 +22,8 @@ import { queueView } from './views/queue.ts'
 import { troubledServices } from './views/service-troubles.ts'
 import type { ViewBuilder, ViewSources } from './views/sources.ts'
 import { tasksView, taskView } from './views/tasks.ts'
-import { jobsView, jobView, servicesView, serviceView } from './views/workloads.ts'
+import { jobsView, servicesView } from './views/workload-lists.ts'
+import { jobView, serviceView } from './views/workloads.ts'
 
 /** A page is created at most twice a second, and takes at most a tenth of the time. */
 const pauseMsMin = 500
@@ -46,7 +48,7 @@ export const views: Readonly<Record<string, ViewBuilder>> = {
   tasks: (page) => (page.path[2] === undefined ? tasksView : taskView)(page),
   sandboxes: sandboxView,
   services: listOr(servicesView, serviceView),
-  entities: entitiesView,
+  entities: (page) => (page.query.get('tab') === 'search' ? entitySearchView : entitiesView)(page),
   jobs: listOr(jobsView, jobView),
   queue: queueView,
   offers: offersView,
@@ -166,6 +168,7 @@ export class ViewCache {
     if (this.#named !== contents) {
       const { noteHost } = this.#sources.history
       for (const [id, { agent_info }] of contents.agents) noteHost(id, agent_info.hostname)
+      for (const { id, hostname } of contents.recoveredAgents) noteHost(id?.value ?? '', hostname)
       this.#named = contents
     }
     // Without readers the mirror drops its contents, which may therefore be empty.

@@ -4,7 +4,7 @@ import { count, duration, plural } from '../format.ts'
 import { Tabs } from '../links.tsx'
 import { hrefWith, type PageLocation } from '../location.ts'
 import { may } from '../permissions.ts'
-import { type Column, Filter, Table } from '../table.tsx'
+import { type Column, Filter, Table, TableFooter } from '../table.tsx'
 import type { ActorRow, ActorsView, LinesView } from '../view-models/index.ts'
 
 const columns: readonly Column<ActorRow>[] = [
@@ -35,7 +35,11 @@ const columns: readonly Column<ActorRow>[] = [
     look: 'number minor',
     cell: ({ rate }) => <Count value={Math.round(rate)} />,
   },
-  { title: 'Restarts', look: 'number', cell: ({ restarts }) => <Count value={restarts} /> },
+  {
+    title: 'Restarts',
+    look: 'number cell line',
+    cell: ({ restarts }) => <Count value={restarts} />,
+  },
   {
     title: 'Age',
     look: 'number cell below-right end',
@@ -52,14 +56,17 @@ export function ActorsPage({ view, location }: PageProps<ActorsView>) {
         {plural(deadLetters, 'dead letter')}
       </PageHeader>
       <NodeTools view={view} location={location} label="Name or kind" />
-      <Table
-        label="Actors"
-        look="long"
-        recycled
-        columns={columns}
-        rows={rows}
-        keyOf={({ id }) => id}
-      />
+      {rows.length > 0 && (
+        <Table
+          label="Actors"
+          look="long"
+          recycled
+          columns={columns}
+          rows={rows}
+          keyOf={({ id }) => id}
+        />
+      )}
+      <TableFooter part={view} location={location} noun="actor" kept={['node']} />
       {lost.length > 0 && (
         <section class="section">
           <h2>Last dead letters</h2>
@@ -108,6 +115,9 @@ export function NodeTools({ view, location, label }: NodeToolsProps) {
                 {name}
               </option>
             ))}
+            {view.hasMoreNodes && (
+              <option disabled>For other nodes, put node=NAME in the address</option>
+            )}
           </select>
         </label>
       </div>

@@ -73,7 +73,8 @@ function Condition({ agent: { condition, until } }: { agent: AgentRow }) {
 }
 
 export function AgentsPage({ view, location, frame }: PageProps<AgentsView>) {
-  const { rows, fresh, show } = useStableRows(view.rows, ({ id }) => id, location.address, false)
+  const { left, fresh, show, ...stable } = useStableRows(view, ({ id }) => id, false)
+  const rows = left.length === 0 ? stable.rows : stable.rows.filter((row) => !left.includes(row))
   const { active = 0, ...others } = frame?.agents ?? {}
   const away = Object.values(others).reduce((sum, each) => sum + each, 0)
   return (

@@ -3,8 +3,9 @@
  * take seconds.
  */
 
-import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { useRef, useState } from 'hono/jsx/dom'
 import { PageHeader, type PageProps } from '../components.tsx'
+import { useEffect } from '../effect.ts'
 import { count, plural } from '../format.ts'
 import { Choice, fieldLinks } from '../links.tsx'
 import { href, hrefWith } from '../location.ts'
@@ -107,6 +108,12 @@ export function MapPage({ view, location }: PageProps<MapView>) {
                   <span>{plural(agents, 'agent')}</span>
                 </a>
               ))}
+              {view.frameworksTotal > frameworks.length && (
+                <p class="partial">
+                  The {frameworks.length} on the most agents, of{' '}
+                  {plural(view.frameworksTotal, 'framework')}
+                </p>
+              )}
             </section>
           )}
         </aside>

@@ -17,7 +17,7 @@ import { OwnTasks } from './task-list.tsx'
 const graceSeconds = 600
 
 export function AgentPage({ view }: { view: AgentView }) {
-  const { id, host, condition, tasks, until, amounts, reserved, rows } = view
+  const { id, host, condition, tasks, until, amounts, reserved, latest } = view
   const agent_id = { value: id }
   const isIn = condition === 'active'
   const isRegistered = condition !== 'unreachable' && condition !== 'recovering'
@@ -79,7 +79,7 @@ export function AgentPage({ view }: { view: AgentView }) {
           {amounts.length > 0 && <Resources amounts={amounts} />}
           <section class="section">
             <h2>Tasks</h2>
-            <OwnTasks rows={rows} of="agent" id={id} name={host} />
+            <OwnTasks latest={latest} of="agent" id={id} name={host} />
           </section>
           {reserved.length > 0 && (
             <section class="section">

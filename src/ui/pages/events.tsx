@@ -1,9 +1,10 @@
-import { useRef, useState } from 'hono/jsx/dom'
+import { useState } from 'hono/jsx/dom'
 import { read } from '../calls.ts'
-import { EmptyState, PageHeader, type PageProps } from '../components.tsx'
+import { PageHeader, type PageProps } from '../components.tsx'
 import { count, plural } from '../format.ts'
 import { Choice, fieldLinks } from '../links.tsx'
-import { Filter } from '../table.tsx'
+import { hrefWith, replaceLocation } from '../location.ts'
+import { Filter, TableFooter } from '../table.tsx'
 import type { EventRow, EventsView } from '../view-models/index.ts'
 import { EventLine } from './overview.tsx'
 
@@ -16,27 +17,23 @@ const kinds = {
 }
 
 export function EventsPage({ view, location }: PageProps<EventsView>) {
-  const [isPaused, setPaused] = useState(false)
-  const kept = useRef(view)
-  if (!isPaused) kept.current = view
-  const shown = kept.current
-  const missed = isPaused ? view.total - shown.total : 0
+  const { total, newer, latest, hasDropped, rows } = view
+  const isPaused = location.query.has('until')
+  const toggle = () =>
+    replaceLocation(hrefWith(location, { until: isPaused ? '' : String(latest) }))
   return (
     <>
       <PageHeader
         title="Events"
         actions={
-          <button
-            type="button"
-            class="button"
-            aria-pressed={isPaused}
-            onClick={() => setPaused(!isPaused)}
-          >
-            {isPaused ? `Resume${missed > 0 ? `, ${count(missed)} new` : ''}` : 'Pause'}
+          <button type="button" class="button" aria-pressed={isPaused} onClick={toggle}>
+            {isPaused ? `Resume${newer > 0 ? `, ${count(newer)} new` : ''}` : 'Pause'}
           </button>
         }
       >
-        {plural(view.total, 'event')} since this gateway started
+        {hasDropped
+          ? `The latest ${plural(total + newer, 'event')}. This gateway has dropped older ones`
+          : `${plural(total + newer, 'event')} since this gateway started`}
       </PageHeader>
       <div class="tools">
         <Filter location={location} label="Name or text" />
@@ -44,12 +41,12 @@ export function EventsPage({ view, location }: PageProps<EventsView>) {
       </div>
       <section class="list">
         <ul>
-          {shown.rows.map((event) => (
+          {rows.map((event) => (
             <WholeEvent key={event.id} event={event} />
           ))}
         </ul>
       </section>
-      {shown.rows.length === 0 && <EmptyState>No such event yet.</EmptyState>}
+      <TableFooter part={view} location={location} noun="event" kept={['until']} />
     </>
   )
 }

@@ -1,7 +1,8 @@
 /** A shell in the container of a task. */
 
-import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { useRef, useState } from 'hono/jsx/dom'
 import { Command, EmptyState } from '../components.tsx'
+import { useEffect } from '../effect.ts'
 import { Field, Toggle } from '../fields.tsx'
 import { Terminal } from '../terminal/terminal.ts'
 import type { Container, TaskView } from '../view-models/index.ts'

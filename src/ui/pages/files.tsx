@@ -1,8 +1,8 @@
 /** The sandbox of a task. */
-import { useEffect, useState } from 'hono/jsx/dom'
-import { Refused, read } from '../calls.ts'
+import { read } from '../calls.ts'
 import { EmptyState } from '../components.tsx'
 import { bytes, plural } from '../format.ts'
+import { usePolled } from '../live.ts'
 import { href, hrefWith, type PageLocation } from '../location.ts'
 import { type Column, Table } from '../table.tsx'
 import { Time } from '../times.tsx'
@@ -10,18 +10,9 @@ import type { FileRow, TaskFiles } from '../view-models/index.ts'
 
 export function Files({ task, location }: { task: TaskFiles; location: PageLocation }) {
   const path = location.query.get('path') ?? task.sandbox
-  const [files, setFiles] = useState<readonly FileRow[]>()
-  const [problem, setProblem] = useState('')
-  useEffect(() => {
-    const ended = new AbortController()
-    setProblem('')
-    read<FileRow[]>('files', { agent: task.agent, path }, ended.signal).then(setFiles, (error) => {
-      if (ended.signal.aborted) return
-      setFiles([])
-      setProblem(error instanceof Refused ? `${error.message} ${error.advice}` : String(error))
-    })
-    return () => ended.abort()
-  }, [task.agent, path, task.state])
+  const { value: files, problem } = usePolled(`${task.agent} ${path}`, (signal) =>
+    read<FileRow[]>('files', { agent: task.agent, path }, signal),
+  )
   const columns: readonly Column<FileRow>[] = [
     {
       title: 'Name',
@@ -64,7 +55,7 @@ export function Files({ task, location }: { task: TaskFiles; location: PageLocat
         ),
     },
   ]
-  if (files === undefined) return null
+  if (files === undefined && problem === undefined) return null
   const folders = trail(task.sandbox, path)
   return (
     <>
@@ -78,11 +69,13 @@ export function Files({ task, location }: { task: TaskFiles; location: PageLocat
         ))}
       </p>
       {problem && <p class="refused">{problem}</p>}
-      {files.length > 0 && (
+      {files !== undefined && files.length > 0 && (
         <Table label="Files" columns={columns} rows={files} keyOf={({ path: key }) => key} />
       )}
-      {files.length === 0 && !problem && <EmptyState>This folder is empty.</EmptyState>}
-      {files.length > 0 && <p class="foot">{plural(files.length, 'file')}</p>}
+      {files?.length === 0 && !problem && <EmptyState>This folder is empty.</EmptyState>}
+      {files !== undefined && files.length > 0 && (
+        <p class="foot">{plural(files.length, 'file')}</p>
+      )}
     </>
   )
 }

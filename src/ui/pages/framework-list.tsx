@@ -1,8 +1,8 @@
-import { Count, EmptyState, PageHeader, type PageProps, Share } from '../components.tsx'
-import { count, plural } from '../format.ts'
+import { Count, PageHeader, type PageProps, Share } from '../components.tsx'
+import { count } from '../format.ts'
 import { href } from '../location.ts'
 import { Icon, State } from '../marks.tsx'
-import { type Column, Filter, Table } from '../table.tsx'
+import { type Column, Filter, Table, TableFooter } from '../table.tsx'
 import { Age, Time } from '../times.tsx'
 import type { FrameworkRow, FrameworksView } from '../view-models/index.ts'
 
@@ -47,12 +47,7 @@ const columns: readonly Column<FrameworkRow>[] = [
   {
     title: 'Tasks',
     look: 'number cell below-right end',
-    cell: (row) => (
-      <>
-        <Count value={activeTasks(row)} />
-        <span class="phone-only"> tasks</span>
-      </>
-    ),
+    cell: (row) => <Count value={activeTasks(row)} />,
   },
   { ...failed, look: 'number minor' },
   { title: 'Share of the cluster', look: 'third', cell: ({ share }) => <Share value={share} /> },
@@ -75,25 +70,24 @@ const endedColumns: readonly Column<FrameworkRow>[] = [
 ]
 
 export function FrameworksPage({ view, location }: PageProps<FrameworksView>) {
-  const { rows, ended, endedTotal } = view
-  const isFiltered = location.query.has('q')
+  const { rows, total, ended, endedTotal } = view
   return (
     <>
       <PageHeader title="Frameworks">
-        {rows.length === 0 ? 'None registered' : `${count(rows.length)} registered`}
+        {total === 0 ? 'None registered' : `${count(total)} registered`}
       </PageHeader>
       <div class="tools">
         <Filter location={location} label="Name or id" />
       </div>
-      {rows.length > 0 ? (
+      {rows.length > 0 && (
         <Table label="Frameworks" columns={columns} rows={rows} keyOf={({ id }) => id} />
-      ) : (
-        <EmptyState>
-          {isFiltered
-            ? 'No registered framework matches.'
-            : "Nothing runs yet. Try in a terminal: meseta run -- sh -c 'echo hello'"}
-        </EmptyState>
       )}
+      <TableFooter
+        part={view}
+        location={location}
+        noun="registered framework"
+        begin="meseta run -- sh -c 'echo hello'"
+      />
       {ended.length > 0 && (
         <details class="section" open={rows.length === 0}>
           <summary class="fold">
@@ -107,7 +101,10 @@ export function FrameworksPage({ view, location }: PageProps<FrameworksView>) {
             keyOf={({ id }) => id}
           />
           {endedTotal > ended.length && (
-            <p class="foot">{plural(endedTotal - ended.length, 'older one')} not shown</p>
+            <p class="foot">
+              The latest {count(ended.length)} of {count(endedTotal)}. The filter searches all of
+              them.
+            </p>
           )}
         </details>
       )}

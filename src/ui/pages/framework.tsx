@@ -14,13 +14,14 @@ import { href } from '../location.ts'
 import { Time } from '../times.tsx'
 import type { FrameworkView } from '../view-models/index.ts'
 import { DroppedCalls } from './dropped-calls.tsx'
+import { FailedOperations } from './failed-operations.tsx'
 import { activeTasks } from './framework-list.tsx'
 import { WhyPanel } from './offer-reasons.tsx'
 import { TakenOffers } from './taken-offers.tsx'
 import { OwnTasks } from './task-list.tsx'
 
 export function FrameworkPage({ view }: { view: FrameworkView }) {
-  const { id, name, condition, roles, share, webui, rows, constraints } = view
+  const { id, name, condition, roles, share, webui, latest, constraints, failedOperations } = view
   const framework_id = { value: id }
   const running = activeTasks(view)
   const isOver = condition === 'ended'
@@ -63,7 +64,7 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
       <div class="columns">
         <div>
           <h2>Tasks</h2>
-          <OwnTasks rows={rows} of="framework" id={id} name={name} />
+          <OwnTasks latest={latest} of="framework" id={id} name={name} />
         </div>
         <aside class="side">
           <Facts
@@ -83,6 +84,7 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
               ),
               ['Offers lent', !isOver && view.offersLent > 0 && count(view.offersLent)],
               ['Offers taken', view.offersTaken > 0 && count(view.offersTaken)],
+              ['Refused recently', failedOperations.length > 0 && count(failedOperations.length)],
               ['Calls dropped', view.callsDropped > 0 && count(view.callsDropped)],
               ['Constraints', constraints.join('; ')],
               ['Failover time', duration(view.failoverSeconds * 1000)],
@@ -109,6 +111,7 @@ export function FrameworkPage({ view }: { view: FrameworkView }) {
           {!view.foreign && <InTerminal commands={[`meseta framework why ${id}`]} />}
         </aside>
       </div>
+      <FailedOperations rows={failedOperations} />
       <DroppedCalls rows={view.dropped} />
       <TakenOffers rows={view.taken} />
     </>

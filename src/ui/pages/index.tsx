@@ -11,6 +11,7 @@ import { AgentsPage } from './agent-list.tsx'
 import { MapPage } from './agent-map.tsx'
 import { EntityPage } from './entity.tsx'
 import { EntitiesPage } from './entity-list.tsx'
+import { EntitySearchPage } from './entity-search.tsx'
 import { EntityServicesPage } from './entity-services.tsx'
 import { EventsPage } from './events.tsx'
 import { FrameworkPage } from './framework.tsx'
@@ -48,6 +49,7 @@ const pages: { readonly [Shown in View as Shown['page']]: Draw<Shown> } = {
   'entity-services': EntityServicesPage,
   entities: EntitiesPage,
   entity: EntityPage,
+  'entity-search': EntitySearchPage,
   jobs: JobsPage,
   job: JobPage,
   queue: QueuePage,

@@ -2,7 +2,7 @@ import { PageHeader, type PageProps } from '../components.tsx'
 import { count, plural } from '../format.ts'
 import { href } from '../location.ts'
 import { State } from '../marks.tsx'
-import { type Column, Filter, Table } from '../table.tsx'
+import { type Column, Filter, Table, TableFooter } from '../table.tsx'
 import { Age, Until } from '../times.tsx'
 import type { JobRow, JobsView } from '../view-models/index.ts'
 import { NoWorkloads } from './service-list.tsx'
@@ -49,24 +49,26 @@ const columns: readonly Column<JobRow>[] = [
 ]
 
 export function JobsPage({ view, location }: PageProps<JobsView>) {
-  const { rows, total, hasScheduler } = view
-  const running = rows.filter((job) => job.running > 0).length
+  const { rows, total, running, counted, hasScheduler } = view
   return (
     <>
       <PageHeader title="Jobs">
         {total === 0
           ? 'Commands that run on a schedule or on request'
-          : `${plural(total, 'job')}, ${count(running)} running`}
+          : `${plural(total, 'job')}, ${counted < total ? 'at least ' : ''}${count(running)} running`}
       </PageHeader>
       {total > 0 && (
         <div class="tools">
           <Filter location={location} label="Name or description" />
         </div>
       )}
-      {rows.length > 0 ? (
+      {rows.length > 0 && (
         <Table label="Jobs" columns={columns} rows={rows} keyOf={({ name }) => name} />
+      )}
+      {total > 0 ? (
+        <TableFooter part={view} location={location} noun="job" />
       ) : (
-        <NoWorkloads hasScheduler={hasScheduler} isFiltered={total > 0} noun="job">
+        <NoWorkloads hasScheduler={hasScheduler} noun="job">
           meseta job run --schedule '0 3 * * *' backup -- ./backup.sh
         </NoWorkloads>
       )}

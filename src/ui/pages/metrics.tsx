@@ -1,7 +1,7 @@
 import { Spark } from '../chart.tsx'
 import { EmptyState, PageHeader, type PageProps } from '../components.tsx'
 import { count, plural } from '../format.ts'
-import { type Column, Filter, Table } from '../table.tsx'
+import { type Column, Filter, Table, TableFooter } from '../table.tsx'
 import type { MetricsView } from '../view-models/index.ts'
 
 type Row = MetricsView['rows'][number]
@@ -19,11 +19,15 @@ const columns: readonly Column<Row>[] = [
 export function MetricsPage({ view, location }: PageProps<MetricsView>) {
   return (
     <>
-      <PageHeader title="Metrics">{plural(view.total, 'metric')} of the leading master</PageHeader>
+      <PageHeader title="Metrics">
+        {plural(view.total, 'metric')} of the leading master
+        {view.omitted > 0 &&
+          `. It has ${count(view.omitted)} more, which only /metrics/snapshot lists`}
+      </PageHeader>
       <div class="tools">
         <Filter location={location} label="Name" />
       </div>
-      {view.rows.length > 0 ? (
+      {view.rows.length > 0 && (
         <Table
           label="Metrics"
           look="long"
@@ -32,17 +36,11 @@ export function MetricsPage({ view, location }: PageProps<MetricsView>) {
           rows={view.rows}
           keyOf={({ name }) => name}
         />
-      ) : (
-        <EmptyState>
-          {location.query.has('q')
-            ? 'No metric matches.'
-            : 'No metrics yet. They arrive every 5 seconds.'}
-        </EmptyState>
       )}
-      {view.total > view.rows.length && (
-        <p class="foot">
-          Showing the first {count(view.rows.length)}. Filter by name to see others.
-        </p>
+      {view.total > 0 ? (
+        <TableFooter part={view} location={location} noun="metric" />
+      ) : (
+        <EmptyState>No metrics yet. They arrive every 5 seconds.</EmptyState>
       )}
     </>
   )

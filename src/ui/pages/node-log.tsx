@@ -1,7 +1,8 @@
-import { EmptyState, PageHeader, type PageProps } from '../components.tsx'
-import { momentTime } from '../format.ts'
+import { PageHeader, type PageProps } from '../components.tsx'
+import { momentTime, plural } from '../format.ts'
 import { now } from '../live.ts'
 import { MarkOf } from '../marks.tsx'
+import { TableFooter } from '../table.tsx'
 import { isoTime } from '../times.tsx'
 import type { LinesView } from '../view-models/index.ts'
 import { NodeTools } from './actors.tsx'
@@ -13,28 +14,14 @@ const marks: Readonly<Record<string, string>> = {
   fatal: 'failed',
 }
 
-/** `epoch=1 node="master 1"`: a readable form of a JSON document. */
-function pairsOf(fields: string): string {
-  try {
-    return Object.entries(JSON.parse(fields) as object)
-      .map(([name, value]) => `${name}=${wordOf(value)}`)
-      .join(' ')
-  } catch {
-    return fields
-  }
-}
-
-function wordOf(value: unknown): string {
-  return typeof value === 'string' && /^[^\s"=]+$/.test(value) ? value : JSON.stringify(value)
-}
-
 /** The log lines of a node. */
 export function LinesPage({ view, location }: PageProps<LinesView>) {
-  const { node, level, rows } = view
+  const { node, level, dropped, rows } = view
   return (
     <>
       <PageHeader title="Actors">
-        Last log lines of {node}, at level {level} and above
+        Log lines of {node}, at level {level} and above
+        {dropped > 0 && `. The node no longer has its first ${plural(dropped, 'line')}`}
       </PageHeader>
       <NodeTools view={view} location={location} label="Text" />
       <section class="list">
@@ -47,13 +34,13 @@ export function LinesPage({ view, location }: PageProps<LinesView>) {
               <MarkOf state={marks[own] ?? 'ended'} />
               <span>
                 <span class="unseen">{own}: </span>
-                {message} <span class="mono muted">{pairsOf(fields)}</span>
+                {message} <span class="mono muted">{fields}</span>
               </span>
             </li>
           ))}
         </ul>
       </section>
-      {rows.length === 0 && <EmptyState>No line matches.</EmptyState>}
+      <TableFooter part={view} location={location} noun="line" kept={['node', 'tab']} />
     </>
   )
 }

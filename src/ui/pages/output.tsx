@@ -1,8 +1,9 @@
 /** The output of a task: starts at its end, and follows it. */
 
 import type { Child } from 'hono/jsx'
-import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { useRef, useState } from 'hono/jsx/dom'
 import { parseLocation } from '../address.ts'
+import { useEffect } from '../effect.ts'
 import { Field, Toggle } from '../fields.tsx'
 import { bytes, count, plural } from '../format.ts'
 import { Choice, fieldLinks } from '../links.tsx'
@@ -72,8 +73,8 @@ function FileOutput({ task, file, children }: FileOutputProps) {
     if (line) center(line, box.current!)
   }, [target])
 
-  const scrolled = () => {
-    const { scrollHeight, scrollTop, clientHeight } = box.current!
+  const scrolled = ({ currentTarget }: Event) => {
+    const { scrollHeight, scrollTop, clientHeight } = currentTarget as HTMLElement
     const isAtBottom = scrollHeight - scrollTop - clientHeight < 30
     if (!isAtBottom) setFollow(false)
     else if (to >= size && find === '') setFollow(true)

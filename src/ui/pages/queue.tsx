@@ -1,7 +1,7 @@
 import { EmptyState, PageHeader, type PageProps } from '../components.tsx'
 import { count, plural } from '../format.ts'
 import { href } from '../location.ts'
-import { type Column, Filter, Table } from '../table.tsx'
+import { type Column, Filter, Table, TableFooter } from '../table.tsx'
 import { Age, Until } from '../times.tsx'
 import type { QueueRow, QueueView } from '../view-models/index.ts'
 import { NoScheduler } from './service-list.tsx'
@@ -69,10 +69,11 @@ export function QueuePage({ view, location }: PageProps<QueueView>) {
           <Filter location={location} label="Name, role or owner" />
         </div>
       )}
-      {rows.length > 0 ? (
-        <Table label="Queue" columns={columns} rows={rows} keyOf={keyOf} />
+      {rows.length > 0 && <Table label="Queue" columns={columns} rows={rows} keyOf={keyOf} />}
+      {total > 0 ? (
+        <TableFooter part={view} location={location} noun="waiting workload" />
       ) : hasScheduler ? (
-        <EmptyState>{total > 0 ? 'Nothing matches.' : 'Nothing waits.'}</EmptyState>
+        <EmptyState>Nothing waits.</EmptyState>
       ) : (
         <NoScheduler />
       )}

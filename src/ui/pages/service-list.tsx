@@ -3,7 +3,7 @@ import { Bar, Command, EmptyState, PageHeader, type PageProps } from '../compone
 import { count, plural } from '../format.ts'
 import { href } from '../location.ts'
 import { State } from '../marks.tsx'
-import { type Column, Filter, Table } from '../table.tsx'
+import { type Column, Filter, Table, TableFooter } from '../table.tsx'
 import type { ServiceRow, ServicesView } from '../view-models/index.ts'
 
 /** `▓▓░ 2 of 3` */
@@ -32,24 +32,26 @@ const columns: readonly Column<ServiceRow>[] = [
 ]
 
 export function ServicesPage({ view, location }: PageProps<ServicesView>) {
-  const { rows, total, hasScheduler } = view
-  const waiting = rows.filter((row) => row.available + (row.completed ?? 0) < row.count).length
+  const { rows, total, lacking, hasScheduler } = view
   return (
     <>
       <PageHeader title="Services">
         {total === 0
           ? 'Programs that are kept running'
-          : `${plural(total, 'service')}, ${waiting === 0 ? 'all available' : `${count(waiting)} not fully available`}`}
+          : `${plural(total, 'service')}, ${lacking === 0 ? 'all available' : `${count(lacking)} not fully available`}`}
       </PageHeader>
       {total > 0 && (
         <div class="tools">
           <Filter location={location} label="Name or description" />
         </div>
       )}
-      {rows.length > 0 ? (
+      {rows.length > 0 && (
         <Table label="Services" columns={columns} rows={rows} keyOf={({ name }) => name} />
+      )}
+      {total > 0 ? (
+        <TableFooter part={view} location={location} noun="service" />
       ) : (
-        <NoWorkloads hasScheduler={hasScheduler} isFiltered={total > 0} noun="service">
+        <NoWorkloads hasScheduler={hasScheduler} noun="service">
           meseta service run --count 3 --port http web 'python3 -m http.server $PORT'
         </NoWorkloads>
       )}
@@ -59,15 +61,13 @@ export function ServicesPage({ view, location }: PageProps<ServicesView>) {
 
 interface NoWorkloadsProps {
   readonly hasScheduler: boolean
-  readonly isFiltered: boolean
   readonly noun: string
   /** The command that creates one. */
   readonly children: string
 }
 
 /** Why a list of services or jobs is empty, with advice. */
-export function NoWorkloads({ hasScheduler, isFiltered, noun, children }: NoWorkloadsProps): Child {
-  if (isFiltered) return <EmptyState>No {noun} matches.</EmptyState>
+export function NoWorkloads({ hasScheduler, noun, children }: NoWorkloadsProps): Child {
   if (!hasScheduler) return <NoScheduler />
   return (
     <EmptyState>

@@ -1,8 +1,10 @@
-import { useState } from 'hono/jsx/dom'
-import { call } from '../calls.ts'
+import { useRef, useState } from 'hono/jsx/dom'
+import { taskKey } from '../address.ts'
+import { call, read } from '../calls.ts'
 import { Confirm, Copy, Count, Memory, PageHeader, type PageProps } from '../components.tsx'
 import { count, plural, sentence } from '../format.ts'
 import { fieldLinks, linkTo, Tabs } from '../links.tsx'
+import { usePolled } from '../live.ts'
 import { href } from '../location.ts'
 import { Icon, State } from '../marks.tsx'
 import {
@@ -16,7 +18,7 @@ import {
   useStableRows,
 } from '../table.tsx'
 import { Time, Took } from '../times.tsx'
-import type { TaskRow, TasksView } from '../view-models/index.ts'
+import type { LatestTasks, TaskRow, TasksView } from '../view-models/index.ts'
 
 const columns = {
   name: {
@@ -65,10 +67,8 @@ const columns = {
   },
 } satisfies Record<string, Column<TaskRow>>
 
-const keyOf = ({ framework, id, started }: TaskRow) => `${framework} ${id} ${started ?? ''}`
-
 interface OwnTasksProps {
-  readonly rows: readonly TaskRow[]
+  readonly latest: LatestTasks
   /** What they belong to, which the rows need not name. */
   readonly of: 'agent' | 'framework'
   readonly id: string
@@ -76,15 +76,18 @@ interface OwnTasksProps {
 }
 
 /** The latest tasks of one object. */
-export function OwnTasks({ rows, of, id, name }: OwnTasksProps) {
+export function OwnTasks({ latest: { rows, total }, of, id, name }: OwnTasksProps) {
   if (rows.length === 0) return <p class="muted">None.</p>
   const shown = Object.values(columns).filter((column) => column !== columns[of])
   return (
     <>
-      <div class="own-tasks">
-        <Table label="Tasks" columns={shown} rows={rows} keyOf={keyOf} />
-      </div>
+      <Table label="Tasks" columns={shown} rows={rows} keyOf={taskKey} />
       <footer class="foot">
+        {total > rows.length && (
+          <span>
+            The latest {count(rows.length)} of {count(total)}
+          </span>
+        )}
         {linkTo(`#/tasks?${of}=${encodeURIComponent(id)}`, `All tasks of ${name}`)}
       </footer>
     </>
@@ -95,18 +98,19 @@ const tabs = ['all', 'active', 'waiting', 'unreachable', 'failed', 'finished', '
 
 export function TasksPage({ view, location }: PageProps<TasksView>) {
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set())
-  const { rows, fresh, show } = useStableRows(view.rows, keyOf, location.address, chosen.size > 0)
+  const { fresh, show, ...stable } = useStableRows(view, taskKey, chosen.size > 0)
+  const rows = useCurrentTasks(stable.rows, stable.left)
   const title = (tab: string) => [
     `${sentence(tab)} `,
     <span key={tab}>{count(view.tabs[tab] ?? 0)}</span>,
   ]
   const titles = Object.fromEntries(tabs.map((tab) => [tab, title(tab)]))
-  const picked = rows.filter((row) => chosen.has(keyOf(row)))
+  const picked = rows.filter((row) => chosen.has(taskKey(row)))
   const framework = location.query.get('framework')
   return (
     <>
       <PageHeader title="Tasks">
-        {count(view.tabs.active ?? 0)} active, {count(view.tabs.failed ?? 0)} failed
+        {count(view.totals.active ?? 0)} active, {count(view.totals.failed ?? 0)} failed
       </PageHeader>
       <Tabs label="Tasks by state" links={fieldLinks(location, 'tab', titles, 'all')} />
       <div class="tools">
@@ -122,7 +126,7 @@ export function TasksPage({ view, location }: PageProps<TasksView>) {
           recycled
           columns={Object.values(columns)}
           rows={rows}
-          keyOf={keyOf}
+          keyOf={taskKey}
           location={location}
           sorted="changed"
           chosen={chosen}
@@ -140,6 +144,36 @@ export function TasksPage({ view, location }: PageProps<TasksView>) {
       {picked.length > 0 && <Selection picked={picked} clear={() => setChosen(new Set())} />}
     </>
   )
+}
+
+/** Keeps the address of a request short enough for proxies. */
+const keysPerRequest = 20
+
+/** Updates the rows that have left the list, and hides those that the master has forgotten. */
+function useCurrentTasks(rows: readonly TaskRow[], left: readonly TaskRow[]): readonly TaskRow[] {
+  const keys = left.filter(({ ended }) => ended === undefined).map(taskKey)
+  const { value } = usePolled(keys.join(' '), (signal) => readTasks(keys, signal))
+  // Earlier answers stay while the next one is on its way.
+  const known = useRef<ReadonlyMap<string, TaskRow | undefined>>(new Map())
+  known.current = value ?? known.current
+  if (keys.length === 0) return rows
+  return rows.flatMap((row) => {
+    const key = taskKey(row)
+    return keys.includes(key) && known.current.has(key) ? (known.current.get(key) ?? []) : row
+  })
+}
+
+/** A task that the master has forgotten is undefined. */
+async function readTasks(
+  keys: readonly string[],
+  signal: AbortSignal,
+): Promise<Map<string, TaskRow | undefined>> {
+  const tasks = new Map<string, TaskRow | undefined>(keys.map((key) => [key, undefined]))
+  for (let from = 0; from < keys.length; from += keysPerRequest) {
+    const query = { keys: keys.slice(from, from + keysPerRequest).join(' ') }
+    for (const row of await read<TaskRow[]>('tasks', query, signal)) tasks.set(taskKey(row), row)
+  }
+  return tasks
 }
 
 function Selection({ picked, clear }: { picked: readonly TaskRow[]; clear: () => void }) {

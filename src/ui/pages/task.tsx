@@ -7,7 +7,7 @@ import {
   PageHeader,
   type PageProps,
 } from '../components.tsx'
-import { duration, memory, momentTime, sentence, stateLabel } from '../format.ts'
+import { count, duration, memory, momentTime, sentence, stateLabel } from '../format.ts'
 import { linkTo, Tabs } from '../links.tsx'
 import { now } from '../live.ts'
 import { href } from '../location.ts'
@@ -120,11 +120,11 @@ function Summary({ view, whole }: { view: TaskView; whole: string }) {
         {view.used !== undefined && <Used title="What it used" used={view.used} />}
         <Facts facts={[idFact(id), ['User', view.user], ...factsOf(view.facts)]} />
         <Facts facts={factsOf(view.labels)} />
-        {runs.length > 0 && (
+        {runs.total > 0 && (
           <section class="list">
             <h2>Other tasks of this name</h2>
             <ul>
-              {runs.map((run) => (
+              {runs.rows.map((run) => (
                 <li key={`${run.id}${run.started}`}>
                   <MarkOf state={run.state} />
                   <a href={href('tasks', run.framework, run.id)}>
@@ -138,6 +138,14 @@ function Summary({ view, whole }: { view: TaskView; whole: string }) {
                 </li>
               ))}
             </ul>
+            {runs.total > runs.rows.length && (
+              <p class="foot">
+                {linkTo(
+                  `#/tasks?${new URLSearchParams({ framework, q: view.name })}`,
+                  `${count(runs.total - runs.rows.length)} more`,
+                )}
+              </p>
+            )}
           </section>
         )}
         <InTerminal commands={[`meseta task info ${id}`]} />

@@ -1,7 +1,7 @@
 /** The pages of agents and their maintenance. */
 import type { Fact } from '../fact.ts'
-import type { Amount, Pagination } from './page-parts.ts'
-import type { TaskRow } from './tasks.ts'
+import type { Amount, Facet, Pagination } from './page-parts.ts'
+import type { LatestTasks } from './tasks.ts'
 
 /** The state of an agent in operators' terms. */
 export type AgentCondition = keyof typeof conditionLetters
@@ -32,6 +32,7 @@ export interface AgentRow {
 
 export interface AgentsView extends Pagination {
   readonly page: 'agents'
+  readonly facets: readonly Facet[]
   readonly rows: readonly AgentRow[]
 }
 
@@ -66,7 +67,9 @@ export interface MapView {
     /** `1` where the selected framework has tasks. */
     readonly lit: string
   }[]
+  /** The frameworks on the most agents, and the number of all that have tasks. */
   readonly frameworks: readonly { id: string; name: string; agents: number }[]
+  readonly frameworksTotal: number
   /** Shown instead of the cells if there are few agents. */
   readonly bars?: readonly AgentBar[]
 }
@@ -81,7 +84,7 @@ export interface AgentView extends AgentRow {
     amounts: readonly Fact[]
     volumes: readonly string[]
   }[]
-  readonly rows: readonly TaskRow[]
+  readonly latest: LatestTasks
 }
 
 export interface MaintenanceView {

@@ -1,8 +1,9 @@
 /** The pages of frameworks, offers and roles. */
+import type { OfferReason } from '../../../protocol/allocator/offer-reasons.ts'
 import type { Fact } from '../fact.ts'
-import type { Amount, Counts, Pagination, Series } from './page-parts.ts'
+import type { Amount, Counts, Facet, Pagination, Series } from './page-parts.ts'
 import type { ShareChart } from './shares.ts'
-import type { TaskRow, TaskState } from './tasks.ts'
+import type { LatestTasks, TaskState } from './tasks.ts'
 
 export type FrameworkCondition = 'active' | 'suppressed' | 'disconnected' | 'recovering' | 'ended'
 
@@ -18,9 +19,10 @@ export interface FrameworkRow {
   readonly ended?: number
 }
 
-export interface FrameworksView {
+export interface FrameworksView extends Pagination {
   readonly page: 'frameworks'
   readonly rows: readonly FrameworkRow[]
+  /** The latest ended frameworks that match the filter, and the number of all that do. */
   readonly ended: readonly FrameworkRow[]
   readonly endedTotal: number
 }
@@ -39,7 +41,7 @@ export interface FrameworkView extends FrameworkRow {
   readonly labels: readonly Fact[]
   readonly constraints: readonly string[]
   readonly amounts: readonly Amount[]
-  readonly rows: readonly TaskRow[]
+  readonly latest: LatestTasks
   /** Its unanswered offers that others may use, and all that it has lost under this leader. */
   readonly offersLent: number
   readonly offersTaken: number
@@ -47,6 +49,14 @@ export interface FrameworkView extends FrameworkRow {
   /** Its calls that this leader has dropped or ignored in part, and the last kinds, latest first. */
   readonly callsDropped: number
   readonly dropped: readonly DroppedCallRow[]
+  /** Latest first. */
+  readonly failedOperations: readonly FailedOperationRow[]
+}
+
+export interface FailedOperationRow {
+  readonly type: string
+  readonly message: string
+  readonly at: number
 }
 
 export interface DroppedCallRow {
@@ -70,10 +80,9 @@ export interface TakenOffer {
 
 /** Why a framework is offered agents or not, with the number of agents for each reason. */
 export interface OfferReasons {
-  readonly at: number
   readonly agents: number
   readonly reasons: readonly {
-    readonly reason: string
+    readonly reason: OfferReason
     readonly role: string
     readonly agents: number
     /** The master's explanation for one of them. */
@@ -99,6 +108,7 @@ export interface OfferRow {
 
 export interface OffersView extends Pagination {
   readonly page: 'offers'
+  readonly facets: readonly Facet[]
   readonly series: readonly Series[]
   readonly rows: readonly OfferRow[]
   readonly taken: readonly TakenOffer[]

@@ -5,6 +5,7 @@
 export * from './agents.ts'
 export * from './allocation.ts'
 export * from './entities.ts'
+export * from './entity-search.ts'
 export * from './internals.ts'
 export * from './overview.ts'
 export * from './page-parts.ts'

@@ -1,5 +1,5 @@
 /** The pages of the log, actors, log lines, events and metrics. */
-import type { EventRow } from './page-parts.ts'
+import type { EventRow, Pagination } from './page-parts.ts'
 
 export interface ReplicaRow {
   readonly node: string
@@ -26,11 +26,16 @@ export interface ActorRow {
   readonly ageSeconds: number
 }
 
-export interface ActorsView {
-  readonly page: 'actors'
-  readonly nodes: readonly string[]
+/** A node, and the others that the user can choose. */
+export interface NodeChoice {
   readonly node: string
-  readonly total: number
+  readonly nodes: readonly string[]
+  /** The cluster has more nodes than `nodes`. */
+  readonly hasMoreNodes: boolean
+}
+
+export interface ActorsView extends NodeChoice, Pagination {
+  readonly page: 'actors'
   readonly backlog: number
   readonly deadLetters: number
   readonly lost: readonly string[]
@@ -38,10 +43,10 @@ export interface ActorsView {
 }
 
 /** The log lines of a node, newest first. */
-export interface LinesView {
+export interface LinesView extends NodeChoice, Pagination {
   readonly page: 'lines'
-  readonly nodes: readonly string[]
-  readonly node: string
+  /** Number of older lines that the node no longer has. */
+  readonly dropped: number
   /** Lines below this level are not logged. */
   readonly level: string
   readonly rows: readonly {
@@ -53,14 +58,20 @@ export interface LinesView {
   }[]
 }
 
-export interface EventsView {
+export interface EventsView extends Pagination {
   readonly page: 'events'
-  readonly total: number
+  /** The gateway has dropped older events. */
+  readonly hasDropped: boolean
+  /** Id of the latest event. `?until=` with this id pauses the list. */
+  readonly latest: number
+  /** Number of events since the pause. */
+  readonly newer: number
   readonly rows: readonly EventRow[]
 }
 
-export interface MetricsView {
+export interface MetricsView extends Pagination {
   readonly page: 'metrics'
-  readonly total: number
+  /** Number of the master's metrics that the gateway does not keep. */
+  readonly omitted: number
   readonly rows: readonly { name: string; value: number; values: readonly number[] }[]
 }

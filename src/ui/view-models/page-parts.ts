@@ -46,7 +46,9 @@ export interface Facet {
   /** The field in the address. */
   readonly field: string
   readonly title: string
+  /** The most frequent values, and the number of all. */
   readonly values: readonly { value: string; label: string; count: number }[]
+  readonly total: number
 }
 
 /** One page of a longer list. */
@@ -57,14 +59,18 @@ export interface Pagination {
   /** Index of the first row, and the maximum number of rows in a page. */
   readonly from: number
   readonly size: number
-  readonly facets: readonly Facet[]
+  /** The source has sent only its first `matching` entries. A narrower filter finds the others. */
+  readonly isCut?: boolean
+  /** The query that this page answers. The address may already have another. */
+  readonly query: string
 }
 
 /** The results of the search. */
 export interface SearchResult {
-  readonly kind: 'agent' | 'framework' | 'job' | 'service' | 'task'
+  readonly kind: 'agent' | 'entity' | 'framework' | 'job' | 'service' | 'task'
   readonly name: string
-  readonly state: string
+  /** Absent if the result leads to a list. */
+  readonly state?: string
   readonly text: string
   readonly link: string
 }

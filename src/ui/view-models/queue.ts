@@ -1,5 +1,7 @@
 /** The content of the queue's page. Times are in milliseconds since the Unix epoch. */
 
+import type { Pagination } from './page-parts.ts'
+
 export interface QueueRow {
   /** Absent: it waits for something other than resources. */
   readonly position?: number
@@ -21,11 +23,10 @@ export interface QueueRow {
   readonly reason: string
 }
 
-export interface QueueView {
+export interface QueueView extends Pagination {
   readonly page: 'queue'
   readonly hasScheduler: boolean
-  /** Number of entries, and of their waiting tasks, without the filter. */
-  readonly total: number
+  /** Number of waiting tasks, without the filter. */
   readonly tasks: number
   readonly rows: readonly QueueRow[]
 }

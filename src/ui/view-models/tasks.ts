@@ -1,7 +1,7 @@
 /** The pages of tasks and their sandboxes. */
 import type { UsageSummary } from '../../usage/task-usage.ts'
 import type { Fact } from '../fact.ts'
-import type { Counts, Pagination } from './page-parts.ts'
+import type { Counts, Facet, Pagination } from './page-parts.ts'
 
 /** The same as in the protocol, whose modules do not work in browsers. */
 export type TaskState =
@@ -38,6 +38,8 @@ export interface TaskRow {
   readonly host: string
   readonly cpus: number
   readonly mem: number
+  /** Tells runs with the same id apart. */
+  readonly begun: number
   /** When it started to run, and when it ended. */
   readonly started?: number
   readonly ended?: number
@@ -46,9 +48,17 @@ export interface TaskRow {
 
 export interface TasksView extends Pagination {
   readonly page: 'tasks'
-  /** Number of matches in each tab. */
+  readonly facets: readonly Facet[]
+  /** Number of tasks in each tab: of all, and of those that match the filter. */
+  readonly totals: Counts<string>
   readonly tabs: Counts<string>
   readonly rows: readonly TaskRow[]
+}
+
+/** The first rows of a list of tasks, and the length of that list. */
+export interface LatestTasks {
+  readonly rows: readonly TaskRow[]
+  readonly total: number
 }
 
 /** A status in the time line. */
@@ -82,7 +92,8 @@ export interface TaskView extends TaskRow {
   readonly sandbox: string
   /** Present while it runs, so that a shell can be opened beside it. */
   readonly container?: Container
-  readonly runs: readonly TaskRow[]
+  /** Other tasks with the same name. */
+  readonly runs: LatestTasks
 }
 
 /** A task of which only the sandbox is left. */

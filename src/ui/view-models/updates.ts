@@ -2,6 +2,7 @@
 import type { AgentsView, AgentView, MaintenanceView, MapView } from './agents.ts'
 import type { FrameworksView, FrameworkView, OffersView, RolesView } from './allocation.ts'
 import type { EntitiesView, EntityServicesView, EntityView } from './entities.ts'
+import type { EntitySearchView } from './entity-search.ts'
 import type { ActorsView, EventsView, LinesView, LogView, MetricsView } from './internals.ts'
 import type { Frame, OverviewView } from './overview.ts'
 import type { MissingView } from './page-parts.ts'
@@ -44,6 +45,7 @@ export type View =
   | EntityServicesView
   | EntitiesView
   | EntityView
+  | EntitySearchView
   | JobsView
   | JobView
   | QueueView

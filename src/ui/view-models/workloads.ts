@@ -1,6 +1,7 @@
 /** The content of the pages for services and jobs. */
 import type { UsageSummary } from '../../usage/task-usage.ts'
 import type { Fact } from '../fact.ts'
+import type { Pagination } from './page-parts.ts'
 import type { EndedRow, FailedCheckRow, ServiceHistory } from './service-history.ts'
 
 export interface ServiceRow {
@@ -18,11 +19,12 @@ export interface ServiceRow {
   readonly reason?: string
 }
 
-export interface ServicesView {
+export interface ServicesView extends Pagination {
   readonly page: 'services'
   /** No scheduler answers, so there is nothing to list. */
   readonly hasScheduler: boolean
-  readonly total: number
+  /** Number of services that are not fully available, without the filter. */
+  readonly lacking: number
   readonly rows: readonly ServiceRow[]
 }
 
@@ -109,10 +111,12 @@ export interface JobRow {
   readonly waitsFor?: readonly string[]
 }
 
-export interface JobsView {
+export interface JobsView extends Pagination {
   readonly page: 'jobs'
   readonly hasScheduler: boolean
-  readonly total: number
+  /** Number of running jobs among the first `counted`, without the filter. */
+  readonly running: number
+  readonly counted: number
   readonly rows: readonly JobRow[]
 }
 

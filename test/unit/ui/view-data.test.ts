@@ -1,5 +1,6 @@
 import { entryOf } from '../../../actors/gateway/entry-of.ts'
 import { TaskRow } from '../../../actors/gateway/mirror/tasks.ts'
+import { History } from '../../../actors/gateway/ui/history.ts'
 import { pageOfRows, pageSize } from '../../../actors/gateway/ui/pagination.ts'
 import { groupByReason } from '../../../actors/gateway/ui/views/offer-reasons.ts'
 import { downsample } from '../../../actors/gateway/ui/views/overview.ts'
@@ -86,7 +87,12 @@ test('the page of a task in a group reads the sandbox of the task, not of its ex
     frameworks: new Map(),
     completedFrameworks: new Map(),
   }
-  const view = taskView({ path: ['tasks', 'f', 'web'], query: new URLSearchParams(), contents })
+  const view = taskView({
+    path: ['tasks', 'f', 'web'],
+    query: new URLSearchParams(),
+    contents,
+    history: new History(),
+  })
   assert.is(view.sandbox, '/frameworks/f/executors/web/runs/latest/tasks/web')
 })
 

@@ -1,4 +1,4 @@
-import { jobsView, servicesView } from '../../../actors/gateway/ui/views/workloads.ts'
+import { jobsView, servicesView } from '../../../actors/gateway/ui/views/workload-lists.ts'
 import { assert, suite } from '../../support/suite.ts'
 
 const test = suite('the pages of services and jobs')
@@ -13,11 +13,11 @@ for (const [kind, view] of Object.entries({ services: servicesView, jobs: jobsVi
     }
     const context = { cluster: { scheduler: { send } } }
     const shown = await view({ context, query: new URLSearchParams('q=Web') })
-    return { asked, names: shown.rows.map(({ name }) => name), total: shown.total }
+    return { asked: asked[0], names: shown.rows.map(({ name }) => name), total: shown.total }
   }
 
   test(`the page asks only for the ${kind} that it shows, and counts all`, async () => {
-    const asked = [{ containing: 'web', limit: 500 }]
+    const asked = { containing: 'web', limit: 501 }
     assert.equal(await show(['web'], 10_000), { asked, names: ['web'], total: 10_000 })
   })
 

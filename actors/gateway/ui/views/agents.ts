@@ -169,7 +169,7 @@ export function mapView(page: Page): MapView {
     entryOf(groups, key, () => []).push(entry)
   }
   const litAgents = agentsOf.get(lit)
-  const bars = shade === 'cpus' || shade === 'mem' ? agentBars(contents, shade) : undefined
+  const bars = shade === 'cpus' || shade === 'mem' ? agentBars(page, shade) : undefined
   return {
     page: 'map',
     total: entries.length,
@@ -194,6 +194,7 @@ export function mapView(page: Page): MapView {
       .map(([id, agents]) => ({ id, name: frameworkName(id, contents), agents: agents.size }))
       .sort((left, right) => right.agents - left.agents)
       .slice(0, highlightsMax),
+    frameworksTotal: agentsOf.size,
     ...(bars && { bars }),
   }
 }
@@ -212,8 +213,7 @@ const tasksShown = 50
 
 /** `/agents/ID`, or `/agents/HOST`. */
 export function agentView(page: Page): AgentView | MissingView {
-  const { path, contents } = page
-  const wanted = path[1] ?? ''
+  const wanted = page.path[1] ?? ''
   const entry = entriesOf(page).find(
     ({ host, row, agent }) =>
       host === wanted || (agent?.agent_info.id?.value ?? row().id) === wanted,
@@ -234,7 +234,7 @@ export function agentView(page: Page): AgentView | MissingView {
     attributes:
       agent === undefined ? [] : topologyOf(agent).map(([name, value]) => ({ name, value })),
     reserved: agent === undefined ? [] : reservationsOf(agent),
-    rows: latestTasks(contents, ({ agent: id }) => id === row.id, tasksShown),
+    latest: latestTasks(page, ({ agent: id }) => id === row.id, tasksShown),
     ...defined({
       address: info?.port ? `${info.hostname}:${info.port}` : undefined,
       registered: msOf(agent?.reregistered_time ?? agent?.registered_time),
@@ -263,16 +263,16 @@ const agentsMax = 60
 /** Maximum number of tasks that stay distinguishable in one bar. */
 const tasksMax = 100
 
-/** Undefined if there are too many agents. */
-function agentBars(contents: Contents, resource: 'cpus' | 'mem'): AgentBar[] | undefined {
-  const { agents, tasks } = contents
+/** Undefined if there are too many agents, or too many tasks on one of them. */
+function agentBars(page: Page, resource: 'cpus' | 'mem'): AgentBar[] | undefined {
+  const { agents, tasks } = page.contents
   if (agents.size === 0 || agents.size > agentsMax) return undefined
   const ofAgents = new Map<string, AgentBar['tasks'][number][]>()
   for (const row of tasks) {
     if (row.list === 'completed') continue
-    const { id, name, framework, frameworkName, [resource]: amount } = taskRow(row, contents)
+    const { id, name, framework, frameworkName, [resource]: amount } = taskRow(row, page)
     const own = entryOf(ofAgents, row.agent, () => [])
-    if (own.length >= tasksMax) continue
+    if (own.length >= tasksMax) return undefined
     const to = link('tasks', framework, id)
     own.push({ name: name || id, framework, frameworkName, amount, link: to })
   }

@@ -10,15 +10,13 @@ import type {
   MissingView,
 } from '../../../../src/ui/view-models/index.ts'
 import { allows } from '../../access/viewers.ts'
-import { byText, textFilter } from '../pagination.ts'
+import { byText, paginate, textFilter } from '../pagination.ts'
 import { mayInterfere } from '../permissions.ts'
 import { amountsOf, clusterSums, frameworkRow, frameworkSums, sumsOf } from '../rows.ts'
 import type { Page } from './sources.ts'
 import { takenOffers } from './taken-offers.ts'
 import { latestTasks } from './tasks.ts'
 
-/** Use the search to find more. */
-const activeMax = 500
 const endedMax = 50
 const tasksShown = 50
 
@@ -31,18 +29,20 @@ export function frameworksView(page: Page): FrameworksView {
       .map((framework) => frameworkRow(framework, contents, whole, ended))
       .filter(({ name, id }) => matches(name, id))
   const ended = listed(contents.completedFrameworks.values(), true)
+  const active = listed(contents.frameworks.values(), false).sort(
+    (left, right) => right.share - left.share || byText(left.name, right.name),
+  )
   return {
     page: 'frameworks',
-    rows: listed(contents.frameworks.values(), false)
-      .sort((left, right) => right.share - left.share || byText(left.name, right.name))
-      .slice(0, activeMax),
+    ...paginate(page, contents.frameworks.size, active, (row) => row),
     ended: ended.sort((left, right) => (right.ended ?? 0) - (left.ended ?? 0)).slice(0, endedMax),
     endedTotal: ended.length,
   }
 }
 
 /** `/frameworks/ID`, or `/frameworks/NAME`. */
-export function frameworkView({ path, contents, context }: Page): FrameworkView | MissingView {
+export function frameworkView(page: Page): FrameworkView | MissingView {
+  const { path, contents, context } = page
   const wanted = path[1] ?? ''
   const named = (list: ReadonlyMap<string, FrameworkState>) =>
     list.get(wanted) ?? [...list.values()].find((each) => each.framework_info.name === wanted)
@@ -74,7 +74,7 @@ export function frameworkView({ path, contents, context }: Page): FrameworkView 
         }),
     ),
     amounts: amountsOf(total, frameworkSums(framework), sumsOf(offered_resources)),
-    rows: latestTasks(contents, ({ framework: id }) => id === row.id, tasksShown),
+    latest: latestTasks(page, ({ framework: id }) => id === row.id, tasksShown),
     offersLent: lending?.offers_lent ?? 0,
     offersTaken: lending?.offers_taken ?? 0,
     taken: takenOffers([framework]),
@@ -86,6 +86,9 @@ export function frameworkView({ path, contents, context }: Page): FrameworkView 
         count: each.count,
         at: each.time.nanoseconds / 1e6,
       }))
+      .reverse(),
+    failedOperations: (framework.failed_operations ?? [])
+      .map(({ type, message, time }) => ({ type, message, at: time.nanoseconds / 1e6 }))
       .reverse(),
     ...defined({
       host: info.hostname || undefined,

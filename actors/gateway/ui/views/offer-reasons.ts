@@ -15,13 +15,12 @@ type Reason = OfferReasons['reasons'][number]
 /** Rejects with CallRefused. */
 export async function explainOffers(
   frameworkId: string,
-  { context, now }: ViewSources,
+  { context }: ViewSources,
 ): Promise<OfferReasons> {
   const explain_offers = { framework_id: { value: frameworkId } }
   const answer = await askMaster({ type: 'EXPLAIN_OFFERS', explain_offers }, context)
   const { explanations } = answer.explain_offers as { explanations: readonly OfferExplanation[] }
   return {
-    at: now(),
     agents: new Set(explanations.map(({ agent_id }) => agent_id.value)).size,
     reasons: groupByReason(explanations),
   }

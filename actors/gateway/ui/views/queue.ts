@@ -4,25 +4,19 @@ import { GetQueue, type QueueEntry } from '../../../../protocol/work/index.ts'
 import type { QueueRow, QueueView } from '../../../../src/ui/view-models/index.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
 import { ignoring } from '../../http/responses.ts'
-import { textFilter } from '../pagination.ts'
+import { paginate, textFilter } from '../pagination.ts'
 import type { Page } from './sources.ts'
-
-/** Maximum number shown; the filter finds the others. */
-const rowsMax = 500
 
 export async function queueView(page: Page): Promise<QueueView> {
   const answer = await askScheduler(GetQueue, {}, page.context).catch(ignoring('NO_RESPONDERS'))
   const queue = answer?.get_queue.queue ?? []
   const matches = textFilter(page)
+  const matching = queue.filter(({ name, role, owner = '' }) => matches(name, role, owner))
   return {
     page: 'queue',
     hasScheduler: answer !== undefined,
-    total: queue.length,
     tasks: queue.reduce((sum, { waiting }) => sum + waiting, 0),
-    rows: queue
-      .filter(({ name, role, owner = '' }) => matches(name, role, owner))
-      .slice(0, rowsMax)
-      .map(queueRow),
+    ...paginate(page, queue.length, matching, queueRow),
   }
 }
 

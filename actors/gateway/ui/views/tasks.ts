@@ -10,14 +10,18 @@ import {
   sandboxPath,
   usageOf,
 } from '../../../../src/sandbox/task.ts'
+import { parseLocation, taskKey } from '../../../../src/ui/address.ts'
 import type { Fact } from '../../../../src/ui/fact.ts'
 import type {
+  LatestTasks,
   MissingView,
   Step,
+  TaskRow,
   TasksView,
   TaskView,
 } from '../../../../src/ui/view-models/index.ts'
-import type { Contents, TaskRow as MirrorRow } from '../../mirror/index.ts'
+import { entryOf } from '../../entry-of.ts'
+import type { TaskRow as MirrorRow } from '../../mirror/index.ts'
 import {
   byText,
   facetOf,
@@ -27,7 +31,7 @@ import {
   searchText,
   textFilter,
 } from '../pagination.ts'
-import { conditionOf, frameworkName, hostName, rounded, taskRow } from '../rows.ts'
+import { conditionOf, frameworkName, hostName, type Known, rounded, taskRow } from '../rows.ts'
 import type { Page } from './sources.ts'
 
 type Tab = 'all' | 'active' | 'waiting' | 'unreachable' | 'failed' | 'finished' | 'killed'
@@ -35,13 +39,22 @@ type Tab = 'all' | 'active' | 'waiting' | 'unreachable' | 'failed' | 'finished' 
 const waiting: ReadonlySet<TaskState> = new Set<TaskState>(['TASK_STAGING', 'TASK_STARTING'])
 const killed: ReadonlySet<TaskState> = new Set<TaskState>(['TASK_KILLED', 'TASK_KILLING'])
 
-/** The tab for tasks in a state, besides `all` and `active`. */
-function tabOf(state: TaskState): Tab | undefined {
-  if (state === 'TASK_RUNNING') return undefined
-  if (waiting.has(state)) return 'waiting'
-  if (state === 'TASK_UNREACHABLE') return 'unreachable'
-  if (state === 'TASK_FINISHED') return 'finished'
-  return killed.has(state) ? 'killed' : 'failed'
+/** The tabs that list the tasks in a state. */
+function tabsOf(state: TaskState): Tab[] {
+  const general: Tab[] = isTerminal(state) ? ['all'] : ['all', 'active']
+  if (state === 'TASK_RUNNING') return general
+  if (waiting.has(state)) return [...general, 'waiting']
+  if (state === 'TASK_UNREACHABLE') return [...general, 'unreachable']
+  if (state === 'TASK_FINISHED') return [...general, 'finished']
+  return [...general, killed.has(state) ? 'killed' : 'failed']
+}
+
+function countByTab(states: ReadonlyMap<TaskState, number>): Record<string, number> {
+  const counts: Record<string, number> = {}
+  for (const [state, count] of states) {
+    for (const tab of tabsOf(state)) counts[tab] = (counts[tab] ?? 0) + count
+  }
+  return counts
 }
 
 const orders: Readonly<Record<string, (left: MirrorRow, right: MirrorRow) => number>> = {
@@ -54,13 +67,20 @@ const orders: Readonly<Record<string, (left: MirrorRow, right: MirrorRow) => num
 export function tasksView(page: Page): TasksView {
   const { query, contents } = page
   const matches = searchText(page) === '' ? undefined : textFilter(page)
-  const [framework, agent, tab] = ['framework', 'agent', 'tab'].map((name) => query.get(name) ?? '')
+  const framework = query.get('framework') ?? ''
+  const agent = query.get('agent') ?? ''
+  const tab = query.get('tab') || 'all'
   const rows: MirrorRow[] = []
-  const tabs: Record<string, number> = { all: 0, active: 0 }
-  const [frameworks, agents] = [new Map<string, number>(), new Map<string, number>()]
-  const hosts = matches && hostsThat(matches, contents)
+  const allStates = new Map<TaskState, number>()
+  const states = new Map<TaskState, number>()
+  const frameworks = new Map<string, number>()
+  const agents = new Map<string, number>()
+  // There are far fewer agents and states than tasks, so each is checked once.
+  const hostMatches = once((id: string) => matches?.(hostName(id, page)) === true)
+  const isInTab = once((state: TaskState) => tabsOf(state).some((each) => each === tab))
   for (const row of contents.tasks) {
-    if (matches !== undefined && !hosts?.has(row.agent) && !matches(row.id)) {
+    increment(allStates, row.state)
+    if (matches !== undefined && !hostMatches(row.agent) && !matches(row.id)) {
       // Most have the same text for both.
       if (row.name === row.id || !matches(row.name)) continue
     }
@@ -70,50 +90,53 @@ export function tasksView(page: Page): TasksView {
     if (ofAgent) increment(frameworks, row.framework)
     if (ofFramework) increment(agents, row.agent)
     if (!ofFramework || !ofAgent) continue
-    const own = tabOf(row.state)
-    const isActive = !isTerminal(row.state)
-    tabs.all!++
-    if (isActive) tabs.active!++
-    if (own !== undefined) tabs[own] = (tabs[own] ?? 0) + 1
-    if (tab === '' || tab === 'all' || tab === own || (tab === 'active' && isActive)) rows.push(row)
+    increment(states, row.state)
+    if (isInTab(row.state)) rows.push(row)
   }
   const part = partOf(page, contents.tasks.size, rows.length)
   const order = orders[query.get('sort') ?? ''] ?? orders.changed!
   return {
     page: 'tasks',
     ...part,
-    tabs,
+    totals: countByTab(allStates),
+    tabs: countByTab(states),
     facets: [
       facetOf('framework', 'Framework', frameworks, (id) => frameworkName(id, contents)),
-      facetOf('agent', 'Agent', agents, (id) => hostName(id, contents)),
+      facetOf('agent', 'Agent', agents, (id) => hostName(id, page)),
     ],
-    rows: pageOfRows(rows, part.from, order).map((row) => taskRow(row, contents)),
+    rows: pageOfRows(rows, part.from, order).map((row) => taskRow(row, page)),
   }
 }
 
-/** Agents whose host matches, because there are fewer agents than tasks. */
-function hostsThat(matches: (text: string) => boolean, { agents }: Contents): ReadonlySet<string> {
-  const found = new Set<string>()
-  for (const [id, { agent_info }] of agents) if (matches(agent_info.hostname || id)) found.add(id)
-  return found
+function once<Key>(check: (key: Key) => boolean): (key: Key) => boolean {
+  const known = new Map<Key, boolean>()
+  return (key) => entryOf(known, key, () => check(key))
 }
 
 /** The latest tasks of a list, for the pages of other objects. */
 export function latestTasks(
-  contents: Contents,
+  known: Known,
   wanted: (row: MirrorRow) => boolean,
   count: number,
-): ReturnType<typeof taskRow>[] {
-  const rows = [...contents.tasks].filter(wanted)
-  return pageOfRows(rows, 0, orders.changed!)
-    .slice(0, count)
-    .map((row) => taskRow(row, contents))
+): LatestTasks {
+  const rows = [...known.contents.tasks].filter(wanted)
+  const latest = pageOfRows(rows, 0, orders.changed!).slice(0, count)
+  return { rows: latest.map((row) => taskRow(row, known)), total: rows.length }
+}
+
+/** The tasks with these keys that the master still knows, whatever list they are in now. */
+export function tasksByKey(keys: readonly string[], known: Known): TaskRow[] {
+  const ids = new Set(keys.map((key) => parseLocation(key).path[1]))
+  return [...known.contents.tasks]
+    .filter((row) => ids.has(row.id) && keys.includes(taskKey(row)))
+    .map((row) => taskRow(row, known))
 }
 
 const runsShown = 5
 
 /** `/tasks/FRAMEWORK/TASK`; `?begun=` selects one of several runs with the same id. */
-export function taskView({ path, query, contents }: Page): TaskView | MissingView {
+export function taskView(page: Page): TaskView | MissingView {
+  const { path, query, contents } = page
   const [, framework = '', id = ''] = path
   const ofFramework = [...contents.tasks].filter((each) => each.framework === framework)
   const found = ofFramework.filter((each) => each.id === id).sort(orders.begun)
@@ -134,7 +157,7 @@ export function taskView({ path, query, contents }: Page): TaskView | MissingVie
   const isWatched = agent !== undefined && conditionOf(agent) !== 'disconnected'
   return {
     page: 'task',
-    ...taskRow(row, contents),
+    ...taskRow(row, page),
     over: isTerminal(row.state),
     steps: (task.statuses ?? []).map(
       ({ state, timestamp, source, message, healthy }): Step => ({
@@ -148,10 +171,13 @@ export function taskView({ path, query, contents }: Page): TaskView | MissingVie
     labels: (task.labels?.labels ?? []).map(({ key, value = '' }) => ({ name: key, value })),
     resources: (task.resources ?? []).map((each) => ({ name: each.name, value: amountText(each) })),
     sandbox: sandboxPath(task),
-    runs: runs
-      .sort(orders.begun)
-      .slice(0, runsShown)
-      .map((each) => taskRow(each, contents)),
+    runs: {
+      rows: runs
+        .sort(orders.begun)
+        .slice(0, runsShown)
+        .map((each) => taskRow(each, page)),
+      total: runs.length,
+    },
     ...defined({
       role: task.resources?.find(({ allocation_info }) => allocation_info)?.allocation_info?.role,
       user: task.user,

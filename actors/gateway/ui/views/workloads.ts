@@ -15,7 +15,6 @@ import {
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
-import type { Selection } from '../../../../protocol/work/selection.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import { describeAccess } from '../../../../src/health/service-access.ts'
 import { certificateWarnings } from '../../../../src/proxy/certificate.ts'
@@ -23,21 +22,18 @@ import { link } from '../../../../src/ui/address.ts'
 import type { Fact } from '../../../../src/ui/fact.ts'
 import type {
   JobRow,
-  JobsView,
   JobView,
   MissingView,
   RunRow,
   ServiceRow,
-  ServicesView,
   ServiceView,
   Traffic,
 } from '../../../../src/ui/view-models/index.ts'
 import type { ServiceDocument } from '../../../../src/workloads/spec.ts'
 import { suspectTasks } from '../../../../src/workloads/unhealthy-tasks.ts'
 import { askScheduler } from '../../cluster/ask-scheduler.ts'
-import { CallRefused, ignoring } from '../../http/responses.ts'
+import { CallRefused } from '../../http/responses.ts'
 import type { Contents } from '../../mirror/index.ts'
-import { searchText, textFilter } from '../pagination.ts'
 import { rounded } from '../rows.ts'
 import { outputLink } from '../task-output.ts'
 import { failedChecks } from './failed-checks.ts'
@@ -45,8 +41,6 @@ import { currentFailures, endedRow, placeOf, serviceHistory } from './service-hi
 import { stateOnPages } from './service-troubles.ts'
 import type { Page, ViewSources } from './sources.ts'
 import { factsOf } from './workload-facts.ts'
-
-const withoutScheduler = ignoring('NO_RESPONDERS')
 
 export interface Workloads {
   readonly services: readonly ServiceState[]
@@ -65,36 +59,7 @@ export async function listWorkloads(
   return { services: get_services.services, jobs: get_jobs.jobs }
 }
 
-/** Maximum number shown; the filter finds the others. */
-const rowsMax = 500
-
-function selectionOf(page: Page): Selection {
-  return { containing: searchText(page), limit: rowsMax }
-}
-
-/** @param all undefined without a scheduler */
-function listed<T extends ServiceState | JobState, Row>(
-  page: Page,
-  all: readonly T[] | undefined,
-  total: number | undefined,
-  rowOf: (each: T) => Row,
-) {
-  // COMPAT(0.9.0): its schedulers list all, and without a total.
-  const matches = textFilter(page)
-  const shown = (all ?? []).filter(({ name, description = '' }) => matches(name, description))
-  const rows = shown.slice(0, rowsMax).map(rowOf)
-  return { hasScheduler: all !== undefined, total: total ?? all?.length ?? 0, rows }
-}
-
-export async function servicesView(page: Page): Promise<ServicesView> {
-  const answer = await askScheduler(GetServices, selectionOf(page), page.context).catch(
-    withoutScheduler,
-  )
-  const { services, total } = answer?.get_services ?? {}
-  return { page: 'services', ...listed(page, services, total, serviceRow) }
-}
-
-function serviceRow(service: ServiceState): ServiceRow {
+export function serviceRow(service: ServiceState): ServiceRow {
   const { name, count, running, available, completed, version, description, reason } = service
   const state = stateOnPages(service)
   return defined({
@@ -194,15 +159,7 @@ function trafficOf(route: Route, nowMs: number): Traffic {
   }
 }
 
-export async function jobsView(page: Page): Promise<JobsView> {
-  const answer = await askScheduler(GetJobs, selectionOf(page), page.context).catch(
-    withoutScheduler,
-  )
-  const { jobs, total } = answer?.get_jobs ?? {}
-  return { page: 'jobs', ...listed(page, jobs, total, jobRow) }
-}
-
-function jobRow(job: JobState): JobRow {
+export function jobRow(job: JobState): JobRow {
   const { name, paused, description, trigger, next, last, owner, waits_for: waitsFor } = job
   const { running = 0, waiting = 0 } = job
   return defined({
