@@ -53,13 +53,20 @@ export function chartOf({ root }: AnyStateMachine): Chart | undefined {
 }
 
 /**
- * `after 15 m in open` for the id `xstate.after.900000.order.open`. Any other id stays as it is.
- * @param state is searched with all its descendants
+ * `after 15 m in open` for the id `xstate.after.900000.order.open`, also in a child machine. Any
+ * other id stays as it is.
  */
-export function timerName(id: string, state: State): string {
-  const own = state.after.find(({ eventType }) => eventType === id)
-  if (own !== undefined) return `${triggerOf(own, state)} in ${state.path.join('.') || 'any state'}`
-  return Object.values(state.states).reduce(timerName, id)
+export function timerName(id: string, machine: AnyStateMachine): string {
+  for (const each of machinesIn(machine))
+    for (const state of outlineOf(each).states.values()) {
+      const own = state.after.find(({ eventType }) => eventType === id)
+      if (own !== undefined) return `${triggerOf(own, state)} in ${placeOf(state)}`
+    }
+  return id
+}
+
+function placeOf({ path }: State): string {
+  return path.join('.') || 'any state'
 }
 
 /** `done: charge` for the event that XState sends when the invocation `charge` ends. Any other type stays as it is. */
@@ -84,7 +91,7 @@ export function promiseName(id: string, machine: AnyStateMachine): string {
 export function inlineName(id: string, machine: AnyStateMachine | undefined): string {
   const found = machine && findInvoke(id, machine)
   if (found === undefined || found.config.id !== undefined) return id
-  return `invoke in ${found.state.path.join('.') || 'any state'}`
+  return `invoke in ${placeOf(found.state)}`
 }
 
 function findInvoke(id: string, machine: AnyStateMachine) {

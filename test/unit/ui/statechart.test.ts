@@ -1,6 +1,6 @@
 import Elk from 'elkjs'
 import { createMachine } from 'xstate'
-import { chartOf, timerName } from '../../../actors/entities/xstate/chart.ts'
+import { chartOf, promiseName, timerName } from '../../../actors/entities/xstate/chart.ts'
 import { graphOf } from '../../../src/ui/statechart/graph.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -20,8 +20,8 @@ test('transitions and timers have the words of their definition', () => {
     chartOf(machine).transitions.map(({ label }) => label),
     ['GO [isReady]', 'GO [else]', 'after 90 s', 'done', 'error', 'always [if …]'],
   )
-  assert.is(timerName('xstate.after.90000.m.a', machine.root), 'after 90 s in a')
-  assert.is(timerName('reminder', machine.root), 'reminder')
+  assert.is(timerName('xstate.after.90000.m.a', machine), 'after 90 s in a')
+  assert.is(timerName('reminder', machine), 'reminder')
 })
 
 /** Each entry adds a state below an earlier one, with transitions to any others. */
@@ -65,6 +65,17 @@ test('any machine gets a layout with each state inside its parent, and each arro
       },
     ),
     { numRuns: 10 },
+  )
+})
+
+test('the ids that XState makes up become words, also in a child machine', () => {
+  const invoke = [{ src: createMachine({}) }, { id: '1.own', src: createMachine({}) }]
+  const child = createMachine({ initial: 'b', states: { b: { after: { 2000: {} }, invoke } } })
+  const parent = createMachine({ id: 'parent', invoke: { src: child } })
+  assert.is(timerName('xstate.after.2000.(machine).b', parent), 'after 2 s in b')
+  assert.equal(
+    ['0.(machine).b', '0.parent', '1.own'].map((id) => promiseName(id, parent)),
+    ['invoke in b', 'invoke in any state', '1.own'],
   )
 })
 

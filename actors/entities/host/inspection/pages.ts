@@ -134,7 +134,7 @@ async function showEntity(host: PagesHost, to: EntityAddress): Promise<Reply<typ
     timers: found.timers
       .toSorted((a, b) => a.at_ms - b.at_ms)
       .map(({ id, at_ms, error }) =>
-        defined({ name: machine ? timerName(id, machine.root) : id, at_ms, error }),
+        defined({ name: machine ? timerName(id, machine) : id, at_ms, error }),
       ),
     invocations: found.invocations,
     failures: failing_invocations.map(
