@@ -3,7 +3,7 @@ import { EmptyState, InTerminal, PageHeader, type PageProps } from '../component
 import { count, plural } from '../format.ts'
 import { href, hrefWith } from '../location.ts'
 import { Statechart } from '../statechart/statechart.tsx'
-import { type Column, Filter, Table } from '../table.tsx'
+import { type Column, Filter, PageLinks, Table } from '../table.tsx'
 import { Age } from '../times.tsx'
 import type { EntitiesView, StuckList } from '../view-models/index.ts'
 import { StuckEntities } from './stuck-entities.tsx'
@@ -138,12 +138,16 @@ function Ids({ view: { service, type, listing }, location }: PageProps<EntitiesV
           keyOf={({ id }) => id}
         />
       )}
-      <footer class="foot">
-        <nav class="parts" aria-label="Parts of the list">
-          {query.has('page') && <a href={hrefWith(location, {})}>First</a>}
-          {listing.next && <a href={hrefWith(location, { page: listing.next })}>Next</a>}
-        </nav>
-      </footer>
+      {(query.has('page') || listing.next) && (
+        <footer class="foot">
+          <PageLinks
+            links={{
+              First: query.has('page') ? hrefWith(location, {}) : undefined,
+              Next: listing.next && hrefWith(location, { page: listing.next }),
+            }}
+          />
+        </footer>
+      )}
     </div>
   )
 }

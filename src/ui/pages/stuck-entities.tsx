@@ -85,7 +85,8 @@ export function StuckEntities({ service, stuck }: { service: string; stuck: Stuc
           <span>
             {isCut && `This page has the first ${entities.length} of ${count(total)} entities. `}
             {gaps.length > 0 && `The list may be incomplete: ${gaps.join('; ')}. `}
-            {(isCut || gaps.length > 0) && 'For all, run "meseta entity stuck".'}
+            {(isCut || gaps.length > 0) &&
+              `For all, run "meseta entity stuck --service ${service}".`}
           </span>
         </p>
       )}

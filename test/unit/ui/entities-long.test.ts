@@ -2,10 +2,9 @@
 import type { Locator, Page } from 'playwright-core'
 import { createMachine, fromPromise } from 'xstate'
 import { entity, entityRef } from '../../../actors/entities/index.ts'
-import { refused } from '../../../actors/gateway/http/responses.ts'
-import { CallError, pid } from '../../../src/runtime/index.ts'
 import { browserFor, browserMissing, findChromium, moveTo } from '../../support/browser.ts'
 import { entityWorld } from '../../support/entity-world.ts'
+import { withEntities } from '../../support/pages-entities.ts'
 import { type PagesWorld, servePages } from '../../support/pages-world.ts'
 import { assert, suite } from '../../support/suite.ts'
 
@@ -47,19 +46,7 @@ if (chromium === undefined) {
   let world: PagesWorld
   let page: Page
   let faults: string[]
-  /** The virtual clock runs for one request at a time. */
-  let queue: Promise<unknown> = Promise.resolve()
   const connection = new AbortController()
-  const reach = {
-    hosts: [pid('entities', 'a')],
-    actors: {
-      ask(to, message, body) {
-        const answer = queue.then(() => e.w.run(e.askActor(to, message, body)))
-        queue = answer.catch(() => undefined)
-        return answer.catch(({ code, message }) => Promise.reject(new CallError(code, message, '')))
-      },
-    },
-  }
 
   test.before(async () => {
     e = await entityWorld([Order, Shelf])
@@ -75,20 +62,7 @@ if (chromium === undefined) {
     for (let step = 0; step < 13; step++) await send('o-4', { type: 'NEXT' })
     for (let index = 0; index < 100; index++) await send(`p-${index}`, { type: 'NEXT' })
     await e.w.advance(120_000)
-    world = await servePages({
-      agents: 1,
-      tasks: 0,
-      around(answer, { cluster }) {
-        const { call } = cluster
-        // The node was started by hand, so the scheduler knows no such service.
-        cluster.call = (subject, sent) =>
-          sent.type === 'GET_SERVICE'
-            ? Promise.reject(refused('NOT_FOUND', { kind: 'service', id: 'a' }))
-            : call(subject, sent)
-        cluster.run = async () => ({ reach, ended: connection.signal })
-        return answer
-      },
-    })
+    world = await servePages({ agents: 1, tasks: 0, around: withEntities(e, connection.signal) })
     const viewport = { width: 1100, height: 700 }
     ;({ page, faults } = await open(`http://127.0.0.1:${world.port}/#/nowhere`, { viewport }))
   }, slow)
@@ -96,7 +70,6 @@ if (chromium === undefined) {
     await page.close()
     await world.close()
     connection.abort()
-    await queue
     await e.w.stop()
   })
 
@@ -173,10 +146,21 @@ if (chromium === undefined) {
     assert.is((await commands())[0], 'meseta entity ls order --state charging --service a')
   })
 
+  test('Next keeps its place and the focus', slow, async () => {
+    await moveTo(page, '/entities/a/order')
+    await link('Next').focus()
+    for (const first of ['p-50', 'p-96']) {
+      await page.keyboard.press('Enter')
+      await link(first).waitFor()
+      assert.is(await page.evaluate('document.activeElement.textContent'), 'Next')
+    }
+  })
+
   test('the page of an entity says that its node has stopped', slow, async () => {
-    reach.hosts = []
+    await moveTo(page, '/nowhere')
+    await e.w.crash(e.nodes.get('a'))
     await moveTo(page, '/entities/a/order/o-1')
-    await heading('a is not running')
+    await heading('No node of a answers')
     assert.equal(faults, [])
   })
 }
