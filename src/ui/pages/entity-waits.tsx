@@ -1,8 +1,9 @@
 /** What an entity waits for besides its timers: its promises and jobs, and the messages that it has sent. */
+import type { SentMessage } from '../../../protocol/entities/history.ts'
 import type { EntityAddress } from '../../../protocol/entities/index.ts'
 import { parseRunId } from '../../../protocol/work/run-ids.ts'
 import { useFirst } from '../components.tsx'
-import { plural } from '../format.ts'
+import { count, plural } from '../format.ts'
 import { href } from '../location.ts'
 import { Age, Until } from '../times.tsx'
 import type { Entity, EntityView } from '../view-models/index.ts'
@@ -28,7 +29,10 @@ const statuses = {
 export function EntityWaits({ view }: { view: EntityView }) {
   const promises = (view.found.exists && view.found.entity.promises) || []
   const { sent, gaps } = view.sent
-  const { shown, more } = useFirst(sent, SENT_SHOWN)
+  const equal = Map.groupBy(sent, ({ to, event, kind, reason }) =>
+    JSON.stringify([to, event, kind, reason]),
+  )
+  const { shown, more } = useFirst([...equal], SENT_SHOWN)
   if (promises.length + sent.length + gaps.length === 0) return null
   return (
     <section class="waits" aria-label="Waits for">
@@ -37,21 +41,8 @@ export function EntityWaits({ view }: { view: EntityView }) {
         {promises.map((promise, index) => (
           <Awaited key={`promise ${index}`} promise={promise} />
         ))}
-        {shown.map(({ to, event, kind, reason, since_ms, failures = 0, next_ms }, index) => (
-          <li key={`message ${index}`}>
-            <p>
-              The message <b>{event}</b> to <EntityLink service={view.service} to={to} />
-              {kind === 'given-up' ? ' has been given up' : ' is not handled'}
-              {since_ms !== undefined && (
-                <span>
-                  {kind === 'given-up' ? ' for ' : ' after '}
-                  <Age since={since_ms} />
-                </span>
-              )}
-              <Attempts failures={failures} nextMs={next_ms} />
-            </p>
-            <p class={kind === 'waiting' || kind === 'deferred' ? 'muted' : 'fail'}>{reason}</p>
-          </li>
+        {shown.map(([key, messages]) => (
+          <Sent key={key} service={view.service} messages={messages} />
         ))}
       </ul>
       {(more || gaps.length > 0) && (
@@ -61,6 +52,31 @@ export function EntityWaits({ view }: { view: EntityView }) {
         </p>
       )}
     </section>
+  )
+}
+
+/** Equal messages to one receiver. The times are those of the first. */
+function Sent({ service, messages }: { service: string; messages: readonly SentMessage[] }) {
+  const { to, event, kind, reason, since_ms, failures = 0, next_ms } = messages[0]!
+  const words =
+    messages.length === 1
+      ? { subject: 'The message', has: 'has', is: 'is' }
+      : { subject: `${count(messages.length)} messages`, has: 'have', is: 'are' }
+  return (
+    <li>
+      <p>
+        {words.subject} <b>{event}</b> to <EntityLink service={service} to={to} />
+        {kind === 'given-up' ? ` ${words.has} been given up` : ` ${words.is} not handled`}
+        {since_ms !== undefined && (
+          <span>
+            {kind === 'given-up' ? ' for ' : ' after '}
+            <Age since={since_ms} />
+          </span>
+        )}
+        <Attempts failures={failures} nextMs={next_ms} />
+      </p>
+      <p class={kind === 'waiting' || kind === 'deferred' ? 'muted' : 'fail'}>{reason}</p>
+    </li>
   )
 }
 

@@ -118,6 +118,16 @@ if (chromium === undefined) {
     assert.match(await summary(), /^Finished in closed .* · 400 messages to it were given up$/)
   })
 
+  test("the sender's page counts its equal messages", slow, async () => {
+    await link('order/o-1').click()
+    await heading('o-1')
+    const waits = page.getByRole('region', { name: 'Waits for' }).getByRole('listitem')
+    const [busy, flooded, ...others] = await waits.allTextContents()
+    assert.match(busy, '60 messages TAKE to shelf/busy have been given up')
+    assert.match(flooded, '400 messages TAKE to shelf/flooded have been given up')
+    assert.equal(others, [])
+  })
+
   test('inline logic is named by its state, not by the id that XState makes up', slow, async () => {
     await moveTo(page, '/entities/a/order/o-3')
     await heading('o-3')
