@@ -14,7 +14,7 @@ import { contextForLogin } from '../access/viewers.ts'
 import { agentCaller } from '../cluster/ask-agent.ts'
 import type { GatewayContext } from '../context.ts'
 import { Query } from '../http/query.ts'
-import { json, text } from '../http/responses.ts'
+import { CallRefused, json, text } from '../http/responses.ts'
 import { Assets } from './assets.ts'
 import { uiCalls } from './calls.ts'
 import { downloadFile, listFiles, readPiece } from './files.ts'
@@ -26,7 +26,7 @@ import { withTimeout } from './timeout.ts'
 import { ViewCache } from './view-cache.ts'
 import { explainOffers } from './views/offer-reasons.ts'
 import { tasksByKey } from './views/tasks.ts'
-import { listWorkloads } from './views/workloads.ts'
+import { listWorkloads, type Workloads } from './views/workloads.ts'
 
 export { History } from './history.ts'
 export { recorder } from './recorder.ts'
@@ -80,9 +80,9 @@ export function webUi(
     },
     async find(query) {
       const wanted = (query.text('q') ?? '').trim()
-      const [contents, workloads = { services: [], jobs: [] }] = await Promise.all([
+      const [contents, workloads] = await Promise.all([
         mirror.read(),
-        withTimeout(listWorkloads(sources, wanted), clock, schedulerMs),
+        withTimeout(listWorkloads(sources, wanted).catch(noneWithoutScheduler), clock, schedulerMs),
       ])
       return json(search(wanted, { contents, history }, workloads))
     },
@@ -120,6 +120,12 @@ export function webUi(
       (await assets.answer(name, request.headers)) ?? text(404, `There is no page ${pathname}.`)
     )
   }
+}
+
+function noneWithoutScheduler(error: unknown): Workloads {
+  if (error instanceof CallRefused && error.code === 'NO_RESPONDERS')
+    return { services: [], jobs: [] }
+  throw error
 }
 
 /** `?agent=ID&container=ID`: null if the container is gone or nothing is measured there. */
