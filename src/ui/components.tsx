@@ -1,9 +1,10 @@
 /** Small components used by all pages. */
 
 import type { Child } from 'hono/jsx'
-import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { useRef, useState } from 'hono/jsx/dom'
 import { Refused } from './calls.ts'
 import { copyText } from './clipboard.ts'
+import { useEffect } from './effect.ts'
 import type { Fact } from './fact.ts'
 import { count, memory, memoryUnit, percent } from './format.ts'
 import type { PageLocation } from './location.ts'

@@ -2,7 +2,8 @@
  * Times and ages. A page may show hundreds, so one timer updates them all, and the exact time is
  * added only when the pointer is over one.
  */
-import { useEffect, useRef } from 'hono/jsx/dom'
+import { useRef } from 'hono/jsx/dom'
+import { useEffect } from './effect.ts'
 import { duration, exactTime, time } from './format.ts'
 import { now } from './live.ts'
 

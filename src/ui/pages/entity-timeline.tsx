@@ -1,6 +1,7 @@
 /** The history of an entity, newest first. The statechart shows the states of the chosen entry. */
-import { useEffect, useRef } from 'hono/jsx/dom'
+import { useRef } from 'hono/jsx/dom'
 import type { ShownEntry } from '../../../protocol/entities/pages.ts'
+import { useEffect } from '../effect.ts'
 import { count, momentTime, plural } from '../format.ts'
 import { now } from '../live.ts'
 import type { Entity } from '../view-models/index.ts'

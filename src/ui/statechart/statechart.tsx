@@ -1,7 +1,8 @@
 /** Draws a statechart, with the active states of one entity or with the number of entities in each state. */
 import type { ElkPoint } from 'elkjs/lib/elk-api.js'
-import { useEffect, useRef, useState } from 'hono/jsx/dom'
+import { useRef, useState } from 'hono/jsx/dom'
 import type { Chart } from '../../../protocol/entities/pages.ts'
+import { useEffect } from '../effect.ts'
 import { type Arrow, type Box, HEAD_HEIGHT, INSET, LINE_HEIGHT } from './graph.ts'
 import { layOut, SCALE_MIN } from './layout.ts'
 
