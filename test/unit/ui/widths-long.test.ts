@@ -70,6 +70,13 @@ if (chromium === undefined) {
     const side = (await page.locator('main .side').boundingBox())!
     assert.ok(question.x + question.width < side.x)
   })
+
+  test('on a phone, an actor keeps its restarts, and numbers their labels', slow, async () => {
+    await page.setViewportSize({ width: 640, height: 900 })
+    await moveTo(page, '/actors')
+    const row = page.getByRole('table', { name: 'Actors' }).locator('tbody tr')
+    assert.match(await row.ariaSnapshot(), /Restarts 0.*Age 1 m/)
+  })
 }
 
 test.run()
