@@ -1,5 +1,6 @@
 /** Starts the pages. */
-import { render, useEffect, useRef, useState } from 'hono/jsx/dom'
+import { render, useRef, useState } from 'hono/jsx/dom'
+import { useEffect } from './effect.ts'
 import { Find } from './find.tsx'
 import { PageFrame } from './frame.tsx'
 import { KeyHelp, useKeys } from './keys.tsx'

@@ -3,8 +3,9 @@
  * own.
  */
 
-import { flushSync, useEffect, useRef, useState } from 'hono/jsx/dom'
+import { flushSync, useRef, useState } from 'hono/jsx/dom'
 import { Dialog } from './dialog.tsx'
+import { useEffect } from './effect.ts'
 import { Toggle } from './fields.tsx'
 import type { PageLocation } from './location.ts'
 import { href } from './location.ts'

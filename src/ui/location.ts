@@ -1,6 +1,7 @@
 /** The current address: `#/tasks?tab=failed`. It contains everything that determines a page. */
-import { useEffect, useState } from 'hono/jsx/dom'
+import { useState } from 'hono/jsx/dom'
 import { link, type PageLocation as Parsed, parseLocation } from './address.ts'
+import { useEffect } from './effect.ts'
 
 export interface PageLocation extends Parsed {
   /** Path and query for the gateway. */

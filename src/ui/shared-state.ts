@@ -1,5 +1,6 @@
 /** State that lives outside the components, and redraws those that use it. */
-import { useEffect, useState } from 'hono/jsx/dom'
+import { useState } from 'hono/jsx/dom'
+import { useEffect } from './effect.ts'
 
 export interface SharedState<Value> {
   get(): Value

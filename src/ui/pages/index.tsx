@@ -1,9 +1,10 @@
 /** The page for each kind of document. */
 
-import { useEffect, useState } from 'hono/jsx/dom'
+import { useState } from 'hono/jsx/dom'
 import type { JSX } from 'hono/jsx/dom/jsx-runtime'
 import type { PageProps } from '../components.tsx'
 import { inPageWords } from '../denials.ts'
+import { useEffect } from '../effect.ts'
 import type { View } from '../view-models/index.ts'
 import { ActorsPage } from './actors.tsx'
 import { AgentPage } from './agent.tsx'
