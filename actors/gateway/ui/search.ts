@@ -15,12 +15,24 @@ const candidatesMax = 500
 /**
  * Entries with the text in their name or id. Those that begin with it come first. The last result
  * leads to the search for entities, which is too costly to run after each key.
+ * @param workloads undefined if the scheduler has not answered
  */
-export function search(text: string, known: Known, { services, jobs }: Workloads): SearchResult[] {
+export function search(
+  text: string,
+  known: Known,
+  workloads: Workloads | undefined,
+): SearchResult[] {
   const wanted = text.trim().toLowerCase()
   if (wanted === '') return []
   const { contents } = known
   const { agents, frameworks, completedFrameworks, tasks } = contents
+  const { services = [], jobs = [] } = workloads ?? {}
+  const unanswered = (['service', 'job'] as const).map((kind) => ({
+    kind,
+    name: `Search the list of ${kind}s for “${wanted}”`,
+    text: 'the scheduler has not answered',
+    link: listOf(kind, wanted),
+  }))
   return [
     ...best(
       wanted,
@@ -82,6 +94,7 @@ export function search(text: string, known: Known, { services, jobs }: Workloads
         link: link('frameworks', id),
       }),
     ),
+    ...(workloads === undefined ? unanswered : []),
     {
       kind: 'entity',
       name: `Find entities whose id begins with “${text.trim()}”`,
@@ -116,7 +129,11 @@ function best<T>(
     .map(({ each }) => finding(each))
   if (total <= foundMax) return results
   const { kind } = results[0]!
-  const list = `${link(`${kind}s`)}?${new URLSearchParams({ q: wanted })}`
   const name = `All ${total.toLocaleString('en-US')} ${kind}s that match “${wanted}”`
-  return [...results, { kind, name, text: '', link: list }]
+  return [...results, { kind, name, text: '', link: listOf(kind, wanted) }]
+}
+
+/** The address of a filtered list. */
+function listOf(kind: SearchResult['kind'], text: string): string {
+  return `${link(`${kind}s`)}?${new URLSearchParams({ q: text })}`
 }

@@ -1,10 +1,13 @@
 import { entryOf } from '../../../actors/gateway/entry-of.ts'
+import { Contents } from '../../../actors/gateway/mirror/contents.ts'
 import { TaskRow } from '../../../actors/gateway/mirror/tasks.ts'
 import { History } from '../../../actors/gateway/ui/history.ts'
 import { pageOfRows, pageSize } from '../../../actors/gateway/ui/pagination.ts'
+import { search } from '../../../actors/gateway/ui/search.ts'
 import { groupByReason } from '../../../actors/gateway/ui/views/offer-reasons.ts'
 import { downsample } from '../../../actors/gateway/ui/views/overview.ts'
 import { taskView } from '../../../actors/gateway/ui/views/tasks.ts'
+import type { Workloads } from '../../../actors/gateway/ui/views/workloads.ts'
 import { link, parseLocation } from '../../../src/ui/address.ts'
 import { fc } from '../../support/property.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -94,6 +97,14 @@ test('the page of a task in a group reads the sandbox of the task, not of its ex
     history: new History(),
   })
   assert.is(view.sandbox, '/frameworks/f/executors/web/runs/latest/tasks/web')
+})
+
+test('the search says when it could not cover services and jobs', () => {
+  const known = { contents: new Contents(), history: new History() }
+  const links = (workloads?: Workloads) => search('web', known, workloads).map(({ link }) => link)
+  const entities = '/entities?tab=search&q=web'
+  assert.equal(links({ services: [], jobs: [] }), [entities])
+  assert.equal(links(), ['/services?q=web', '/jobs?q=web', entities])
 })
 
 test.run()
