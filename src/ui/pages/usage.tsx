@@ -1,7 +1,8 @@
 /** Resource usage of a task, from the time the page is opened. */
-import { useEffect, useState } from 'hono/jsx/dom'
+import { useState } from 'hono/jsx/dom'
 import { read } from '../calls.ts'
 import { Charts } from '../chart.tsx'
+import { useEffect } from '../effect.ts'
 import { memoryUnit } from '../format.ts'
 import type { Series, TaskView, Usage } from '../view-models/index.ts'
 
