@@ -20,13 +20,13 @@ const drain = clusterCommand({
     ['meseta agent drain host7', 'by host name'],
     [
       'meseta agent drain host7 --grace 30s --wait',
-      'allow at most 30 s for each task, and wait until it is drained',
+      'end its tasks within 30 s, and wait until it is drained',
     ],
     ['meseta agent drain host7 --gone --yes', 'then mark it as gone for good'],
   ],
   shared: yesSetting,
   own: {
-    grace: option.text('maximum time for a task to end, as in 30s or 5m', 'DURATION'),
+    grace: option.text('maximum time until its tasks are killed, as in 30s or 5m', 'DURATION'),
     gone: option.flag('mark the agent as gone when it is drained'),
     wait: option.flag('wait until the agent is drained; fail if it becomes unreachable'),
   },
