@@ -38,7 +38,9 @@ export function useLive(address: string): Live {
   const again = useRef(() => {})
   useEffect(() => {
     let source: AbortController | undefined
-    let [silence, hidden, retry] = [0, 0, 0]
+    let silence = 0
+    let hidden = 0
+    let retry = 0
     const close = () => {
       source?.abort()
       source = undefined

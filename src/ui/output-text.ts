@@ -17,7 +17,9 @@ export function spansOf(line: string): Span[] {
   const text = shown.slice(shown.lastIndexOf('\r') + 1)
   if (!text.includes('\u001b')) return [{ text, look: '' }]
   const spans: Span[] = []
-  let [from, colour, bold] = [0, '', false]
+  let from = 0
+  let colour = ''
+  let bold = false
   const add = (to: number) => {
     if (to > from) {
       const look = [colour, bold && 'bold'].filter(Boolean).join(' ')

@@ -128,7 +128,8 @@ test('a login that floods the master loses only its own calls', async () => {
         connection.publish('meseta.master.call', encode({ type: 'GET_VERSION' }), login)
     }
   }
-  const [bob, ann] = [await connect('bob'), await connect('ann')]
+  const bob = await connect('bob')
+  const ann = await connect('ann')
   for (let round = 0; round < 4; round++) {
     bob(500)
     ann(1)

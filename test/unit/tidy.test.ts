@@ -156,6 +156,11 @@ test('only modules that a node hosts have a default export', () => {
   }
 })
 
+test('variables are declared one by one, not through an array', () => {
+  const packed = /\b(?:const|let) \[[^=\n]*,[^=\n]*\] = \[(?:[^\][\n.]|\.(?!\.\.))*\]$/m
+  assert.equal(offenders(sources, packed), [])
+})
+
 test('no leftovers of unfinished work remain', () => {
   const files = sources.filter(({ path }) => basename(path) !== 'tidy.test.ts')
   assert.equal(offenders(files, /\b(?:test|suite)\.only\(/), [])

@@ -413,7 +413,8 @@ class TurnContext implements EntityContext {
     if (typeof id !== 'string')
       throw new TypeError('a reminder needs an id: cx.remind(id, ms, ...)')
     const event = this.#eventOf(turn.self, message, body)
-    const [set_ms, at_ms] = [turn.nowMs, turn.nowMs + requireDelay(delayMs)]
+    const set_ms = turn.nowMs
+    const at_ms = turn.nowMs + requireDelay(delayMs)
     this.cancel(id)
     turn.timers = [...turn.timers, { id, at_ms, set_ms, event }]
   }

@@ -95,7 +95,9 @@ export class JobAttempt {
 
   #submit(): void {
     const { cx, jobs, address } = this.#host
-    const [job, name, started_ms] = [this.#job, nameOf(this.#standIn), cx.now()]
+    const job = this.#job
+    const name = nameOf(this.#standIn)
+    const started_ms = cx.now()
     const span = this.#host.startSpan()
     const request = { address, job, name, describe: this.#describe(), trace: span?.context }
     const submit = (signal: AbortSignal) =>

@@ -73,7 +73,9 @@ function addSums(left: Sums, right: Sums): Sums {
 
 /** The cluster's total resources. */
 export function clusterSums({ agents }: Pick<Contents, 'agents'>) {
-  let [total, allocated, offered] = [noSums, noSums, noSums]
+  let total = noSums
+  let allocated = noSums
+  let offered = noSums
   for (const agent of agents.values()) {
     const sums = agentSums(agent)
     total = addSums(total, sums.total)

@@ -74,7 +74,8 @@ test('an entry of a map is created once', () => {
 })
 
 test('the page of a task in a group reads the sandbox of the task, not of its executor', () => {
-  const [task_id, container_id] = [{ value: 'web' }, { value: 'c', parent: { value: 'p' } }]
+  const task_id = { value: 'web' }
+  const container_id = { value: 'c', parent: { value: 'p' } }
   const ids = {
     task_id,
     executor_id: task_id,

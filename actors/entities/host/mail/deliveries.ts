@@ -291,7 +291,8 @@ export class Deliveries {
 
   /** Adds the failure to the entity's history. The timer's id and `set_ms` identify the work. */
   #record(cause: Cause, timer: Timer, failure: Failure, isGivenUp: boolean, change: Change): void {
-    const [work, failures] = [`${timer.id} ${timer.set_ms}`, (timer.failures ?? 0) + 1]
+    const work = `${timer.id} ${timer.set_ms}`
+    const failures = (timer.failures ?? 0) + 1
     // A message from another entity gets its timer with its first failure.
     const firstMs = cause.kind === 'message' && failures > 1 ? Math.floor(timer.set_ms) : undefined
     recordFailure(
