@@ -73,7 +73,8 @@ export interface SchedulerCallbacks {
 
 export interface SchedulerOptions {
   /**
-   * Set `id` to take over an existing framework. Defaults: `checkpoint` true, `failover_timeout` 60,
+   * Set `id` to take over an existing framework. Defaults: `checkpoint` true, `failover_timeout` 60
+   * (600 in a service),
    * `user` from `MESETA_FRAMEWORK_USER` or `nobody`, and the capability `GPU_RESOURCES`.
    */
   readonly framework: Omit<FrameworkInfo, 'user'> & { readonly user?: string }

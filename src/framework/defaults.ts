@@ -6,6 +6,8 @@ import type { SchedulerOptions } from './callbacks.ts'
 type Given = SchedulerOptions['framework']
 
 const FAILOVER_SECONDS = 60
+/** The scheduler replaces a service 90 s after its host fails, and up to 5 minutes after a crash. */
+const SERVICE_FAILOVER_SECONDS = 600
 
 export function namesPartitionAware({ capabilities = [] }: Given): boolean {
   return capabilities.some(({ type }) => type === 'PARTITION_AWARE')
@@ -18,10 +20,11 @@ export function withDefaults(
 ): FrameworkInfo {
   // Without this one, an agent that has GPUs offers nothing at all.
   const { capabilities = [{ type: 'GPU_RESOURCES' }] } = given
+  const failover = env.MESETA_SERVICE ? SERVICE_FAILOVER_SECONDS : FAILOVER_SECONDS
   return {
     ...given,
     user: given.user ?? (env[frameworkVariables.user] || 'nobody'),
-    failover_timeout: given.failover_timeout ?? FAILOVER_SECONDS,
+    failover_timeout: given.failover_timeout ?? failover,
     checkpoint: given.checkpoint ?? true,
     capabilities: namesPartitionAware(given)
       ? capabilities

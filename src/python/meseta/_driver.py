@@ -24,6 +24,9 @@ from ._session import Session
 from ._tasks import KnownTasks, Status, status_of
 from ._wants import Wants
 
+FAILOVER_SECONDS = 60
+# The scheduler replaces a service 90 s after its host fails, and up to 5 minutes after a crash.
+SERVICE_FAILOVER_SECONDS = 600
 RECONCILE_PART = 1000
 OPEN_OPERATIONS = ("OPERATION_PENDING", "OPERATION_RECOVERING", "OPERATION_UNREACHABLE")
 # Calls are sent only while the event loop is free, so a backlog of events must let it run.
@@ -85,7 +88,7 @@ class Driver:
         reuse_id: bool = True,
         role: str | None = None,
         user: str | None = None,
-        failover_timeout: float = 60,
+        failover_timeout: float | None = None,
         lost_after_seconds: float = 30,
         tasks: Mapping[str, str] | None = None,
         capabilities: Iterable[str] = (),
@@ -104,6 +107,9 @@ class Driver:
             expected = "a number from 0 up or math.inf"
             raise ValueError(f"lost_after_seconds must be {expected}, not {lost_after_seconds!r}")
         env = os.environ
+        if failover_timeout is None:
+            is_service = bool(env.get("MESETA_SERVICE"))
+            failover_timeout = SERVICE_FAILOVER_SECONDS if is_service else FAILOVER_SECONDS
         self._scheduler = scheduler
         self._info: Document = {
             "name": name,

@@ -71,6 +71,18 @@ topic.scenario(
 )
 
 topic.scenario(
+  'a program that runs as a service sets no `failover_timeout`',
+  'its tasks outlive it by ten minutes, which covers the loss of its host',
+  async (sdk) => {
+    const cluster = await plainCluster()
+    const id = `service-${sdk.language}`
+    const program = await sdk.framework(cluster, { id, env: { MESETA_SERVICE: 'workers' } })
+    assert.is((await frameworkOf(cluster, id)).framework_info.failover_timeout, 600)
+    await program.do('framework.teardown')
+  },
+)
+
+topic.scenario(
   'a framework without `checkpoint` subscribes again with it',
   'it keeps its tasks, and has `checkpoint` from then on',
   async (sdk) => {
