@@ -8942,6 +8942,9 @@ components:
                 type: "boolean"
               share_data:
                 type: "boolean"
+              folder_digest:
+                type: "string"
+                maxLength: 64
           request_id:
             type: "string"
             minLength: 1
@@ -9103,6 +9106,9 @@ components:
                 type: "object"
                 properties: {}
                 additionalProperties: true
+              folder_digest:
+                type: "string"
+                maxLength: 64
               versions:
                 type: "array"
                 items:
@@ -10988,6 +10994,9 @@ components:
                 type: "object"
                 properties: {}
                 additionalProperties: true
+              folder_digest:
+                type: "string"
+                maxLength: 64
               next:
                 type: "array"
                 items:

@@ -2,7 +2,7 @@
 import Type, { type Static } from 'typebox'
 import { answered } from '../schemas/calls.ts'
 import { Double, named } from '../schemas/schema.ts'
-import { identified, Table } from './fields.ts'
+import { folder_digest, identified, Table } from './fields.ts'
 import { Finding } from './reasons.ts'
 
 const change = Type.Object({
@@ -33,9 +33,11 @@ const consentFields = {
   leave_storage: Type.Optional(Type.Boolean()),
   /** A service may write to data that the same program writes to under another name. */
   share_data: Type.Optional(Type.Boolean()),
+  /** Absent: each service and job keeps the digest that it has. */
+  folder_digest,
 }
 const consent = Type.Object(consentFields)
-/** What the caller allows its documents to replace. */
+/** Where the caller's documents come from, and what it allows them to replace. */
 export type Consent = Static<typeof consent>
 
 export const ApplyWork = answered(

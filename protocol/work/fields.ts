@@ -45,6 +45,9 @@ export type FormerDefault = Static<typeof FormerDefault>
 /** Absent: none. */
 export const former_defaults = Type.Optional(Type.Array(FormerDefault))
 
+/** Stands for the folder that a Compose project was last applied from. Only equality matters. */
+export const folder_digest = Type.Optional(Type.String({ maxLength: 64 }))
+
 /** Fields of every change. */
 export const identified = {
   /** Any text that no other request has. The scheduler remembers it for some minutes. */

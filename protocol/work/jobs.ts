@@ -4,7 +4,7 @@ import { answered } from '../schemas/calls.ts'
 import { member } from '../schemas/family.ts'
 import { list } from '../schemas/paging.ts'
 import { Double, mapOf, named, Uint32 } from '../schemas/schema.ts'
-import { former_defaults, identified, name, Table } from './fields.ts'
+import { folder_digest, former_defaults, identified, name, Table } from './fields.ts'
 import { GetFile, SendFile } from './files.ts'
 import { failureFields, reasons } from './reasons.ts'
 import { selectionFields, total } from './selection.ts'
@@ -225,6 +225,7 @@ export const GetJob = answered(
     get_job: Type.Object({
       job: JobState,
       document: Table,
+      folder_digest,
       next: Type.Array(Double),
       runs: Type.Array(RunState),
       caller,

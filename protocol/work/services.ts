@@ -17,7 +17,7 @@ import { Digest } from '../v1/resources.ts'
 import { author } from './apply.ts'
 import { EntityMetrics } from './entity-metrics.ts'
 import { EntityVersions } from './entity-versions.ts'
-import { former_defaults, identified, name, Table, WorkTask } from './fields.ts'
+import { folder_digest, former_defaults, identified, name, Table, WorkTask } from './fields.ts'
 import { GetInstancePorts } from './ports.ts'
 import { NodeProblems } from './problems.ts'
 import { failureFields, reasons } from './reasons.ts'
@@ -227,6 +227,7 @@ export const GetService = answered(
     get_service: Type.Object({
       service: ServiceState,
       document: Table,
+      folder_digest,
       versions: Type.Array(Uint32),
       /** Where REVERT_SERVICE leads without a version. */
       reverts_to: Type.Optional(Uint32),

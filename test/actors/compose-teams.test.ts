@@ -1,5 +1,5 @@
 /** A member's Compose project, on a whole cluster in memory. */
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CommandError } from '../../src/base/command-error.ts'
 import { readFiles } from '../../src/cli/commands/apply.ts'
@@ -43,7 +43,8 @@ async function member(settings: object = {}) {
     subjects: {},
     master: ({ name }) => send('master', { type: name }),
     agent: async () => ({ same: true, work_dir: directory }),
-    scheduler: { send: (call) => send('work', call) },
+    request: (_subject, call) => send('work', call),
+    scheduler: { send: (call, request) => request(call) },
   }
   const run = (command) => async (services: string) => {
     const path = join(directory, 'compose.yaml')
@@ -115,11 +116,35 @@ test('one dry run is enough to plan, to create and to update a project', async (
   await w.stop()
 })
 
+test('a project that is named after its folder is not applied from another folder', async () => {
+  const { w, client, directory } = await member({ users: ['root'] })
+  const apply = async (parent: string, services: string, options = {}) => {
+    const path = join(directory, parent, 'app', 'compose.yaml')
+    mkdirSync(join(path, '..'), { recursive: true })
+    writeFileSync(path, `services:\n${services}`)
+    const terminal = { env: {}, note() {}, out() {} }
+    const application = await (await readFiles([path], options, terminal))(client)
+    return (await applyApplication(client, application, terminal)).map(({ change }) => change)
+  }
+  const refusal = /shop\/app was applied from another folder/
+  const [web, other] = ['web', 'other'].map((name) => service(name))
+  await apply('a', web + service('cache'))
+  assert.match(await apply('b', web).catch(String), refusal)
+  assert.match(await apply('b', other).catch(String), refusal)
+
+  assert.equal(await apply('b', web, { overwrite: true }), ['none'])
+  assert.equal(await apply('b', web), ['none'])
+  assert.match(await apply('a', web + service('cache')).catch(String), refusal)
+  assert.equal(await apply('c', web, { project_name: 'app' }), ['none'])
+  assert.equal(await apply('d', `${web}name: app`), ['none'])
+  await w.stop()
+})
+
 test('it warns if the user of an image gets storage that nothing mounts, as after a removal', async () => {
   const { w, client, plan } = await member({ users: ['root'] })
   assert.not.match((await plan(db)).notes, 'existing')
   const create_storage = { name: 'shop/store/rows', size: 100 }
-  await client.scheduler.send({ type: 'CREATE_STORAGE', create_storage })
+  await client.request('', { type: 'CREATE_STORAGE', create_storage })
   assert.match((await plan(db)).notes, /^warning: .* existing storage.*: db\. .*"user: team-shop"/m)
   assert.not.match((await plan(service('db', `${rows}, user: team-shop`))).notes, 'existing')
   await w.stop()

@@ -310,6 +310,8 @@ onHost('a renamed service or project does not start beside its former self', slo
   assert.match((await apply('notes', 'db')).stderr, /but docs.db seems to write there/)
   await host.run('cd /srv/notes; meseta plan -f - --share-data', cache('db'))
   assert.is((await apply('notes', 'db', '-p docs')).code, 0)
+  const namesake = await host.try('mkdir /srv/docs; cd /srv/docs; meseta remove -f -', cache('db'))
+  assert.match(namesake.stderr, 'the project docs was applied from another folder')
   await host.run('cd /srv/notes; meseta remove -f - -p docs --volumes --yes', cache('db'))
 })
 

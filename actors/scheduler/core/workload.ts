@@ -89,6 +89,8 @@ export interface WorkloadRecord extends HasIdempotencyRecords, Restorable {
   readonly owner?: string
   /** Its last change came from the options of a command, so the next such command may replace it. */
   from_command?: boolean
+  /** Of the folder that its Compose project was last applied from. As a label, it would replace the tasks. */
+  folder_digest?: string
   /** The fields to which the migration has given their former default (migration/defaults.ts). */
   former_defaults?: readonly string[]
   /** For each template that it has changed, by the digest in the labels of older tasks: the present digest. */

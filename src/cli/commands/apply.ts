@@ -11,6 +11,7 @@ import { readInCluster } from '../../submit/images.ts'
 import { openFiles, workIn } from '../../submit/reading.ts'
 import { warnOfUnservedPorts } from '../../submit/unserved-ports.ts'
 import { oncePerLine, type Terminal } from '../../terminal/terminal.ts'
+import { refuseOtherFolder } from '../../workloads/import/compose/application/folder.ts'
 import {
   type Application,
   applicationOf,
@@ -24,6 +25,7 @@ import {
   fileSetting,
   filesOf,
   orphanSetting,
+  otherFolderSetting,
   projectIn,
   sharingSetting,
   siteOf,
@@ -33,6 +35,7 @@ const own = {
   ...fileSetting,
   ...composeSettings,
   ...orphanSetting,
+  ...otherFolderSetting,
   ...sharingSetting,
   ...leaveStorageSetting,
 }
@@ -58,6 +61,7 @@ export async function readFiles(
   const { remove_orphans: removesOrphans = false, share_data: sharesData = false } = options
   return async (client) => {
     const target = await targetOf(client, project)
+    if (!options.overwrite) refuseOtherFolder(project, target)
     const site = siteOf(options, (image) => readInCluster(client, target.role, image))
     return applicationOf({ project, site, removesOrphans, sharesData }, target, terminal)
   }

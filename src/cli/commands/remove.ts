@@ -6,12 +6,15 @@ import { roleSetting } from '../../submit/client.ts'
 import { contentsOf } from '../../submit/compose/survey.ts'
 import { openFiles, workIn } from '../../submit/reading.ts'
 import { dataOf, removalOfDocuments, remove } from '../../submit/removing.ts'
+import { refuseOtherFolder } from '../../workloads/import/compose/application/folder.ts'
 import { removalOfProject } from '../../workloads/import/compose/application/removal.ts'
+import type { Project } from '../../workloads/import/compose/index.ts'
 import { command } from '../options/command.ts'
 import {
   fileSetting,
   filesOf,
   orphanSetting,
+  otherFolderSetting,
   projectIn,
   projectSettings,
 } from '../options/files.ts'
@@ -31,6 +34,7 @@ export const removeCommand = command({
     ...fileSetting,
     ...projectSettings,
     ...orphanSetting,
+    ...otherFolderSetting,
     volumes: option.flag('also delete their storage, unless it is external or others mount it', {
       short: 'v',
     }),
@@ -40,15 +44,12 @@ export const removeCommand = command({
     const files = openFiles(filesOf(options.file, operands))
     const given = projectIn(files, options, terminal) ?? workIn(files)
     return withCluster(options, async (client) => {
-      const removal =
-        'job' in given
-          ? removalOfDocuments(given)
-          : removalOfProject(
-              given,
-              await contentsOf(client, given),
-              options.remove_orphans,
-              terminal,
-            )
+      const ofProject = async (project: Project) => {
+        const contents = await contentsOf(client, project)
+        if (!options.overwrite) refuseOtherFolder(project, contents)
+        return removalOfProject(project, contents, options.remove_orphans, terminal)
+      }
+      const removal = 'job' in given ? removalOfDocuments(given) : await ofProject(given)
       const data = await dataOf(client, removal, terminal)
       const named = data.names.join(', ')
       const losesData = options.volumes && named !== ''

@@ -40,6 +40,12 @@ export const projectSettings = {
   ),
 }
 
+export const otherFolderSetting = {
+  overwrite: option.flag(
+    'Compose: go on even if the project was applied from another folder of the same name',
+  ),
+}
+
 export const composeSettings = {
   ...projectSettings,
   profile: option.list('Compose: also take the services of this profile', 'NAME'),
@@ -62,7 +68,14 @@ export const sharingSetting = {
 }
 
 export type ComposeOptions = Partial<
-  Static<TObject<typeof composeSettings & typeof orphanSetting & typeof sharingSetting>>
+  Static<
+    TObject<
+      typeof composeSettings &
+        typeof orphanSetting &
+        typeof sharingSetting &
+        typeof otherFolderSetting
+    >
+  >
 >
 
 /**

@@ -16,7 +16,14 @@ import {
 import { isMissing } from '../../workloads/import/compose/index.ts'
 import type { WorkloadDocuments } from '../../workloads/spec.ts'
 import { applyWork, noteWarnings, planWork, type ShownChange } from '../applying.ts'
-import { advisedName, callScheduler, describeJob, inAllRoles, listServices } from '../client.ts'
+import {
+  advisedName,
+  callScheduler,
+  describeJob,
+  inAllRoles,
+  listServices,
+  withConsent,
+} from '../client.ts'
 import { isActive } from '../job-listings.ts'
 import { waitForRuns } from '../job-wait.ts'
 import { remove } from '../removing.ts'
@@ -68,10 +75,11 @@ export async function applyApplication(
   await warnOfEnded(client, withUpdates(application.changes, updated), terminal)
   const changes: AnsweredChange[] = []
   const left = new Set(needs.keys())
+  const fromFolder = withConsent(client, { folder_digest: application.folderDigest })
   const apply = async (names: readonly string[]) => {
     if (names.length === 0) return
     const planned = application.changes.filter(({ name }) => among(names, [name]).length > 0)
-    changes.push(...(await applyWork(client, only(documents, names), planned)))
+    changes.push(...(await applyWork(fromFolder, only(documents, names), planned)))
     for (const name of names) left.delete(name)
   }
   for (const [index, job] of due.entries()) {

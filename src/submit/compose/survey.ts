@@ -40,13 +40,23 @@ export async function contentsOf(client: ClusterClient, project: Project) {
   const ofLogin = async () =>
     ((await callScheduler(client, GetServices, {})) as Namespaces).login_role
   const role = roleOfProject(project, roleOf(client) ?? (await ofLogin()))
-  const [service, job, { all, fullName }] = await Promise.all([
-    storedDocuments(client, 'service', role),
-    storedDocuments(client, 'job', role),
+  const [services, jobs, { all, fullName }] = await Promise.all([
+    storedWork(client, 'service', role),
+    storedWork(client, 'job', role),
     readNamedStorage(inAllRoles(client)),
   ])
   const storage = all.filter(({ name }) => name === fullName(qualifyName(shortName(name), role)))
-  return { role, service, job, storage, visibleStorage: all.map(({ name }) => name) }
+  const digests = [...services, ...jobs].flatMap(({ name, folder_digest }) =>
+    folder_digest === undefined ? [] : [[name, folder_digest] as const],
+  )
+  return {
+    role,
+    service: new Map(services.map(({ name, document }) => [name, document])),
+    job: new Map(jobs.map(({ name, document }) => [name, document])),
+    folderDigests: new Map(digests),
+    storage,
+    visibleStorage: all.map(({ name }) => name),
+  }
 }
 
 export async function targetOf(client: ClusterClient, project: Project): Promise<Target> {
@@ -123,16 +133,17 @@ export async function liveWrites(
   return (await Promise.all(all)).flat()
 }
 
-/** The documents of a role, by short name. */
-async function storedDocuments(client: ClusterClient, kind: 'service' | 'job', role: string) {
+/** The services or jobs of a role, with their short names. */
+async function storedWork(client: ClusterClient, kind: 'service' | 'job', role: string) {
   const describe = kind === 'job' ? describeJob : describeService
   const entries = (await namesInRole(client, kind, role)).map(async (name) => {
-    const found = await unlessMissing<{ document: Record<string, unknown> }>(
-      describe(client, qualifyName(name, role)),
-    )
-    return found === undefined ? [] : [[name, found.document] as const]
+    const found = await unlessMissing<{
+      document: Record<string, unknown>
+      folder_digest?: string
+    }>(describe(client, qualifyName(name, role)))
+    return found === undefined ? [] : [{ ...found, name }]
   })
-  return new Map((await Promise.all(entries)).flat())
+  return (await Promise.all(entries)).flat()
 }
 
 /** Undefined also if the login may not list teams. */

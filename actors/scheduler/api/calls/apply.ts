@@ -76,6 +76,7 @@ function apply(
     overwrite,
     leave_storage,
     share_data,
+    folder_digest,
   } = call.apply_work
   const { request_id: id = '' } = call
   const documents = documentsOf(call)
@@ -126,6 +127,7 @@ function apply(
     if (state.adoption === undefined) change.apply()
     else state.adoption.apply(change)
     noteSource(state, change, from_command === true)
+    noteFolder(state, change, folder_digest)
     return summary
   })
   const written = [...all.map(({ workload }) => workload.record), ...storage]
@@ -153,6 +155,12 @@ function noteSource(
   delete record.former_defaults
   if (isOfCommand) record.from_command = true
   else delete record.from_command
+  saveWorkload(state, workload)
+}
+
+function noteFolder(state: SchedulerState, { workload }: Change, digest: string | undefined): void {
+  if (digest === undefined || digest === workload.document.folder_digest) return
+  workload.document.folder_digest = digest
   saveWorkload(state, workload)
 }
 

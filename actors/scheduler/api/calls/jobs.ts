@@ -93,14 +93,13 @@ export const jobCalls: Handlers<JobsState, Types> = {
 
   GET_JOB(state, { get_job: { name } }, answer, caller) {
     withJob(state, name, answer, (workload) => {
-      const { document, runs, paused } = workload.document
+      const { document, runs, paused, folder_digest } = workload.document
       const next = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), NEXT_SHOWN)
       const describer = new RunDescriber(state.placement, frameworksSeenBy(caller))
       const summary = runs.toReversed().map((run) => describer.describe(workload.document, run))
       const job = jobState(state, workload, describer)
-      answer.done({
-        get_job: { job, document, next, runs: summary, ...defined({ caller: caller?.principal }) },
-      })
+      const optional = defined({ caller: caller?.principal, folder_digest })
+      answer.done({ get_job: { job, document, next, runs: summary, ...optional } })
     })
   },
 

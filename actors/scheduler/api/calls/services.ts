@@ -96,6 +96,7 @@ export const serviceCalls: Handlers<ServicesState, Types> = {
           get_service: {
             service: stateOf(state, workload, caller),
             document: documentOf(service),
+            ...defined({ folder_digest: service.folder_digest }),
             versions: service.versions.map(({ number }) => number),
             ...(previous !== undefined && previous !== service.target && { reverts_to: previous }),
             failures: recentFailures(service),

@@ -28,6 +28,8 @@ type Environment = ReadonlyMap<string, string>
 
 export interface Project {
   readonly name: string
+  /** Nobody has chosen the name, so an unrelated project may have it too. */
+  readonly isNamedAfterFolder: boolean
   readonly directory: string
   readonly environment: Environment
   readonly top: Value
@@ -68,8 +70,9 @@ export function loadProject(files: readonly ComposeFile[], options: ProjectOptio
   const envFiles = (options.envFiles ?? []).map((path) => resolve(path))
   const outer = { directory, environment: new Map(shell) as Environment, findings, trail: [] }
   const given = withEnvFiles(outer, envFiles, { file: first, line: 1, path: ['--env-file'] })
-  const name = nameOf(files, options.name || given.environment.get('COMPOSE_PROJECT_NAME'), given)
-  const environment = new Map([...given.environment, ['COMPOSE_PROJECT_NAME', name]])
+  const chosenName = options.name || given.environment.get('COMPOSE_PROJECT_NAME')
+  const naming = namingOf(files, chosenName, given)
+  const environment = new Map([...given.environment, ['COMPOSE_PROJECT_NAME', naming.name]])
   const top = load(files, { ...given, environment })
   const chosen = options.profiles?.length ? options.profiles : [environment.get('COMPOSE_PROFILES')]
   const profiles = chosen.flatMap((each = '') => each.split(',')).map((each) => each.trim())
@@ -81,7 +84,7 @@ export function loadProject(files: readonly ComposeFile[], options: ProjectOptio
     ;(isActive ? services : inactive).set(key, service)
   }
   const reload = () => loadProject(files, options)
-  return { name, directory, environment, top, services, inactive, findings, reload }
+  return { ...naming, directory, environment, top, services, inactive, findings, reload }
 }
 
 /** The scope with the variables of these files, or else of `.env`. Those that it has win. */
@@ -101,7 +104,11 @@ function withEnvFiles(scope: Scope, paths: readonly string[], at: Location): Sco
 }
 
 /** As Compose does it, so that the names of built images are the same. */
-function nameOf(files: readonly ComposeFile[], chosen: string | undefined, scope: Scope): string {
+function namingOf(
+  files: readonly ComposeFile[],
+  chosen: string | undefined,
+  scope: Scope,
+): Pick<Project, 'name' | 'isNamedAfterFolder'> {
   const normal = (name: string) =>
     name
       .toLowerCase()
@@ -114,8 +121,9 @@ function nameOf(files: readonly ComposeFile[], chosen: string | undefined, scope
     .findLast((each) => each !== undefined)
   const error = chosen ? undefined : findings.all.find(({ isError }) => isError)
   if (error !== undefined) throw (written as Value).error(error.problem)
-  const name = normal(chosen || written?.text() || basename(scope.directory))
-  if (/^.{1,32}$/.test(name)) return name
+  const given = chosen || written?.text()
+  const name = normal(given || basename(scope.directory))
+  if (/^.{1,32}$/.test(name)) return { name, isNamedAfterFolder: !given }
   throw unreadable(
     files[0]!.path,
     `the project's name "${name}" must have 1 to 32 letters, digits, "-" and "_": choose one with --project-name`,

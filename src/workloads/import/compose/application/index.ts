@@ -12,6 +12,7 @@ import { shownPath } from '../disk.ts'
 import { type Conversion, type Converted, namesIn, type Project } from '../index.ts'
 import type { ClusterFacts, Site } from '../site.ts'
 import type { Notes } from '../value.ts'
+import { folderDigestOf, type StoredFolders } from './folder.ts'
 import { besideOrphans, type Orphan, orphansOf } from './orphans.ts'
 import { deniesField, withFileLines } from './refusals.ts'
 import { asBefore, withRunningKept } from './running.ts'
@@ -32,14 +33,13 @@ export interface Application {
   readonly needsStarted: ReadonlyMap<string, readonly string[]>
   /** Paths on this machine that instances mount. */
   readonly livePaths: readonly string[]
+  readonly folderDigest: string
   /** To be removed. */
   readonly orphans: readonly Orphan[]
 }
 
 /** The cluster, as the login sees it. */
-export interface Target extends ClusterFacts {
-  /** The project's role. */
-  readonly role: string
+export interface Target extends ClusterFacts, StoredFolders {
   readonly team: Team | undefined
   readonly dryRun: (documents: WorkloadDocuments) => Promise<Plan>
   readonly findWrites: FindWrites
@@ -129,7 +129,15 @@ async function attempt(
     )
   if (!plan.ok) throw withFileLines(plan.error, work, role, project)
   const changes = plan.value.filter(({ kind, name }) => isWanted(kind, shortName(name)))
-  return ok({ documents, changes, orphans, livePaths, ...byFullName(conversion, role) })
+  const folderDigest = folderDigestOf(project)
+  return ok({
+    documents,
+    changes,
+    orphans,
+    livePaths,
+    folderDigest,
+    ...byFullName(conversion, role),
+  })
 }
 
 /** The documents to apply, and their dry run. */
