@@ -135,6 +135,7 @@ test('only a task with a login gets the secret, and no command line has it', slo
   const asker = { command: 'exec sleep 1000', login: 'actors' }
   writeFileSync(file, JSON.stringify({ service: { notes, asker } }))
   await says('apply', '-f', file)
+  await new Running(['secret', 'set', 'pin'], userEnvironment(), Buffer.from('1234')).ended
   // Without the first digit, so that the output of the session is not a file with the secret.
   const url = await inService('asker', 'printenv MESETA_NATS_URL | cut -c9-')
   assert.match(url, `${secret().slice(1)}@`)
@@ -225,9 +226,13 @@ test('--temporary leaves the data alone, and --open asks for no login', slow, as
   assert.ok(existsSync(join(up.directory, 'agent-1')))
 })
 
-test('--reset deletes the data, and no other file', slow, async () => {
+test('--reset deletes the data once it is confirmed, and no other file', slow, async () => {
+  const { code, stderr } = await meseta(['up', '--port', '0', '--http-port', '0', '--reset'])
+  assert.is(code, 2)
+  assert.match(stderr, /the storage agent-1\S+notes.*\n +all secrets\n +Add --yes/)
+  assert.ok(existsSync(join(up.directory, 'agent-1', 'volumes')))
   writeFileSync(join(up.directory, 'mine'), '')
-  up = await start('--reset', '--agents', '2')
+  up = await start('--reset', '--yes', '--agents', '2')
   assert.is(await says('service', 'ls', '-o', 'name'), '')
   assert.ok(existsSync(join(up.directory, 'mine')))
 })

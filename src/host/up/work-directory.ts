@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import {
   chmodSync,
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   openSync,
@@ -33,6 +34,8 @@ export interface WorkDirectoryOptions {
   readonly temporary: boolean
   readonly once: boolean
   readonly reset: boolean
+  /** Lets a reset delete storage and secrets. */
+  readonly yes: boolean
 }
 
 /** What a cluster stores. A directory that the user has named may hold other files too. */
@@ -50,13 +53,14 @@ export function takeWorkDirectory(options: WorkDirectoryOptions, env: Environmen
 }
 
 function choose(options: WorkDirectoryOptions, env: Environment): WorkDirectory {
-  const { cluster, work_dir: named, temporary, once, reset } = options
+  const { cluster, work_dir: named, temporary, once, reset, yes } = options
   const lasting = resolve(named || join(upDirectory(env), cluster))
   const isTemporary = (temporary || once) && named === ''
   if (isTemporary && !(reset && existsSync(lasting))) return temporaryDirectory()
   const path = create(lasting, named !== '')
   lock(path)
   refuseOccupied(path)
+  if (reset && !yes) refuseLoss(path)
   if (reset) empty(path)
   return isTemporary ? temporaryDirectory() : { path, temporary: false }
 }
@@ -108,6 +112,18 @@ function lock(directory: string): void {
   const args = ['-MFcntl=:flock', '-e', script]
   const { status } = spawnSync(systemPerl, args, { stdio: [file, 'ignore', 'ignore'], env: {} })
   if (status === 75) throw occupied(directory)
+}
+
+/** Only a running scheduler knows the names of the secrets. Their key appears with the first one. */
+function refuseLoss(cwd: string): void {
+  const volumes = globSync('agent-*/volumes/roles/*/*', { cwd }).sort()
+  const hasSecrets = globSync('scheduler/keys/*.key', { cwd }).length > 0
+  const lost = [
+    ...volumes.map((path) => `the storage ${path}`),
+    ...(hasSecrets ? ['all secrets'] : []),
+  ]
+  if (lost.length > 0)
+    throw usage([`--reset deletes from ${cwd}:`, ...lost].join('\n  '), 'Add --yes to confirm.')
 }
 
 function empty(directory: string): void {

@@ -36,7 +36,7 @@ import { tokenFileOf } from '../../../security/http/token-file.ts'
 import { localConnection } from '../../../settings/local-cluster.ts'
 import * as option from '../../../settings/option.ts'
 import { resolveSettings, type Sources, section, type Values } from '../../../settings/settings.ts'
-import { connectionSettings, logSettings } from '../../../settings/shared-settings.ts'
+import { connectionSettings, logSettings, yesSetting } from '../../../settings/shared-settings.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { command } from '../../options/command.ts'
 import { warnOfIgnored } from '../../options/ignored-flags.ts'
@@ -90,6 +90,7 @@ const own = {
   ),
   temporary: option.flag('use a temporary work directory, and delete it at the end'),
   reset: option.flag('first delete all data in the work directory, including storage and secrets'),
+  ...yesSetting,
   processes: Type.Enum(['auto', 'shared', 'separate'], {
     description:
       'whether master, scheduler and gateway share a process, which saves memory; auto: they do with one master and no --work-dir',
@@ -128,7 +129,7 @@ export const upCommand = command({
       'meseta up --demo --once',
       'run the demo, print the results and stop; exits with 0 if all tasks succeeded',
     ],
-    ['meseta up --reset', 'forget all services and their data'],
+    ['meseta up --reset --yes', 'forget all services and their data'],
     [
       'meseta up --temporary --masters 3 --brokers 3',
       'tolerates the loss of a master and a broker',
