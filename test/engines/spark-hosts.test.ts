@@ -145,7 +145,7 @@ cluster.test('a detached driver runs as another user, and ends with its job', as
   await soon('its output', async () =>
     /words: \['a'\]/.test(await cluster.meseta(`job logs ${stdout}`)),
   )
-  await cluster.meseta(`job rm ${stdout}`)
+  await cluster.meseta(`job rm --yes ${stdout}`)
   await soon('the tasks to end', async () => (await tasks()) === '')
   assert.not.match(await cluster.meseta('framework ls'), /spark/)
 })

@@ -269,7 +269,7 @@ test('a pipeline of commands follows one run, and says why a step has not run', 
   const tooLarge = await inRole('retry', 'prep', '--mem', '9TB')
   assert.is(tooLarge.code, 0, tooLarge.stderr)
   assert.match(tooLarge.stderr, 'warning: run 3 of lab/prep fits nowhere')
-  await inRole('rm', 'prep')
+  await inRole('rm', 'prep', '--yes')
   const slurm = await inRole('run', '--after', 'afterok:prep', 'x', '--', 'true')
   assert.match(slurm.stderr, '--after afterok:prep: write the job first')
 })
@@ -296,7 +296,7 @@ test('the tasks and the output of a run that waits say why there are none', slow
   const earlier = await meseta('job', 'logs', 'huge')
   assert.is(earlier.stdout, 'small\n')
   assert.match(earlier.stderr, 'showing run 2, because run 3 of huge has no task yet')
-  await meseta('job', 'rm', 'huge')
+  await meseta('job', 'rm', 'huge', '--yes')
 
   const array = ['--count', '2', '--parallelism', '1']
   await meseta('job', 'run', ...array, 'pair', '--', 'sleep 1000')
@@ -305,7 +305,10 @@ test('the tasks and the output of a run that waits say why there are none', slow
   })
   const second = await meseta('job', 'logs', 'pair', '1', '1')
   assert.match(second.stderr, 'task 1 of run 1 of pair has not started yet')
-  await meseta('job', 'rm', 'pair')
+  const refused = await meseta('job', 'rm', 'pair')
+  assert.is(refused.code, exitCodeFor('CONFLICT'))
+  assert.match(refused.stderr, 'pair has 1 active run. To remove it anyway, add --yes')
+  assert.is((await meseta('job', 'rm', 'pair', '--yes')).stdout, 'pair is removed\n')
 })
 
 test('a new limit says that running tasks keep theirs, and how to restart them', slow, async () => {
@@ -319,7 +322,7 @@ test('a new limit says that running tasks keep theirs, and how to restart them',
   await until(() => hasOne('stopped'), { what: 'its end' })
   const retried = await meseta('job', 'retry', 'long', '1')
   assert.match(retried.stdout, 'with task_time_limit 1d', retried.stderr)
-  await meseta('job', 'rm', 'long')
+  await meseta('job', 'rm', 'long', '--yes')
 })
 
 test('an id means its submission, whatever takes the name later', slow, async () => {

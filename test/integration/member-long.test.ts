@@ -138,7 +138,7 @@ test("a name means her own runs, and a teammate's only with a warning", slow, as
     await as('bob', 'job rm --owner bob --yes'),
     'others have submitted them too: lab/fit',
   )
-  assert.match(await as('bob', 'job rm fit'), 'has the work of ann')
+  assert.match(await as('bob', 'job rm fit --yes'), /has .*the work of ann/)
 })
 
 test('she runs a command with her input, as a job that ends with it', slow, async () => {

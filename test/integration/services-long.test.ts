@@ -196,7 +196,7 @@ test(
     await until(async () => (await look('job', 'logs', 'typed')).stdout === expected, {
       what: 'its output',
     })
-    assert.is((await meseta('job', 'rm', 'typed')).code, 0)
+    assert.is((await meseta('job', 'rm', 'typed', '--yes')).code, 0)
   },
 )
 

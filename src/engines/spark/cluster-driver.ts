@@ -101,7 +101,7 @@ export async function runClusterDriver(
     terminal.out(`${fullName}\n`)
     return exitCodes.ok
   }
-  const goesOn = `meseta: the driver goes on. To end it: meseta job rm ${fullName}`
+  const goesOn = `meseta: the driver goes on. To end it: meseta job rm ${fullName} --yes`
   const end = await Promise.race([follow(client, name, run.number, terminal), left]).catch(
     (error) => {
       if (codeOf(error) !== 'NOT_FOUND') terminal.note(goesOn)

@@ -63,7 +63,7 @@ export async function runOnCluster(
     } catch (error) {
       progress.note(`warning: could not remove ${name}: ${(error as Error).message}`)
       const full = advisedName(client, name)
-      progress.note(`  Type: meseta job rm ${full}; meseta secret rm ${full}`)
+      progress.note(`  Type: meseta job rm ${full} --yes; meseta secret rm ${full}`)
     }
   }
 }

@@ -115,7 +115,7 @@ export const rmCommand = clusterCommand({
   operands: '[names-or-ids...]',
   summary: 'Remove jobs and end their runs.',
   about:
-    'Without names, --owner, --state and --older-than select among the jobs that have no schedule. The id of a run removes its job only if that has no other run.',
+    'A job with a run that waits or runs needs a confirmation. Without names, --owner, --state and --older-than select among the jobs that have no schedule. The id of a run removes its job only if that has no other run.',
   examples: [
     ['meseta job rm backup', 'including its history'],
     ['meseta job rm --state ended --older-than 7d --yes', 'all that ended more than a week ago'],
@@ -146,12 +146,19 @@ export const rmCommand = clusterCommand({
       given,
       async (each) => {
         const name = await nameOf(each)
-        const { job, caller } = await describeJob(client, name)
+        const { job, runs, caller } = await describeJob(client, name)
         const others = caller === undefined ? [] : loginsOf(job).filter((login) => login !== caller)
-        const whose = `${name} has the work of ${listed(others)}`
-        if (others.length > 0 && given.length === 1 && !options.yes && terminal.ask !== undefined)
-          await ask(`${whose}. Remove it?`, terminal.ask)
-        else if (others.length > 0) terminal.note(`warning: ${whose}`)
+        const active = runs.filter(isActive).length
+        const stakes = [
+          ...(active > 0 ? [counted(active, 'active run')] : []),
+          ...(others.length > 0 ? [`the work of ${listed(others)}`] : []),
+        ]
+        const has = `${name} has ${stakes.join(' and ')}`
+        if (stakes.length > 0 && given.length === 1 && !options.yes && terminal.ask !== undefined)
+          await ask(`${has}. Remove it?`, terminal.ask)
+        else if (active > 0 && !options.yes)
+          throw new CommandError('CONFLICT', `${has}. To remove it anyway, add --yes`, '')
+        else if (others.length > 0) terminal.note(`warning: ${has}`)
         await remove(name)
       },
       terminal,

@@ -27,7 +27,7 @@ const unknownOptionHint = {
   '--remote': 'For Spark Connect, use spark-submit itself.',
   '--queue': 'Use --role.',
   '--status': 'A driver in the cluster is a job: meseta job info NAME',
-  '--kill': 'A driver in the cluster is a job: meseta job rm NAME',
+  '--kill': 'A driver in the cluster is a job: meseta job rm NAME --yes',
   '--principal': noKerberos,
   '--keytab': noKerberos,
   '--version': 'See "spark-submit --version" or "meseta version".',
