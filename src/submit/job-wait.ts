@@ -18,6 +18,7 @@ import { advisedName, describeJob, listJobs, unlessMissing } from './client.ts'
 import { progressText, runSentence } from './job-listings.ts'
 import { exactName } from './planning.ts'
 import { fetchResults } from './results.ts'
+import { type ResultsOwner, recordOwner, refuseOtherResults } from './results-folder.ts'
 import { LOOK_MS, listRunTasks, passing, type RunId, watchRuns } from './runs.ts'
 
 /** Between two lines of progress, unless they replace each other on a terminal. */
@@ -30,6 +31,7 @@ export const resultsSetting = {
     'wait, then copy the output and the new files of each task to DIR/INDEX',
     'DIR',
   ),
+  overwrite: option.flag("let --results write to a folder with another run's results"),
 }
 
 /** For commands that start a run. */
@@ -40,15 +42,24 @@ export const waitSettings = {
 
 export type Described = Awaited<ReturnType<typeof describeJob>>
 
-interface WaitOptions {
+export interface ResultsOptions {
   readonly results: string
+  readonly overwrite?: boolean
+}
+
+interface WaitOptions extends ResultsOptions {
   /** 0: none. */
   readonly timeout_ms?: number
 }
 
-/** Finds out before the work is done whether its results can be stored. @throws CommandError USAGE */
-export function prepareResults({ results }: WaitOptions): void {
+/**
+ * Finds out before the work is done whether its results can be stored.
+ * @param owner the run, if it is the only one
+ * @throws CommandError USAGE or CONFLICT
+ */
+export function prepareResults({ results, overwrite }: ResultsOptions, owner?: ResultsOwner): void {
   if (results === '') return
+  if (owner !== undefined && !overwrite) refuseOtherResults(results, owner)
   try {
     mkdirSync(results, { recursive: true })
     accessSync(results, constants.W_OK)
@@ -61,9 +72,12 @@ export function prepareResults({ results }: WaitOptions): void {
 export async function waitForRuns(
   client: ClusterClient,
   ids: readonly RunId[],
-  { results, timeout_ms = 0 }: WaitOptions,
+  { results, overwrite = false, timeout_ms = 0 }: WaitOptions,
   terminal: Terminal,
 ): Promise<{ readonly runs: RunState[]; readonly code: number }> {
+  const folderOf = ({ name, run }: RunId) =>
+    ids.length === 1 ? results : join(results, `${shortName(name)}-${run}`)
+  if (results !== '' && !overwrite) for (const id of ids) refuseOtherResults(folderOf(id), id)
   const progress = new Progress(terminal)
   const states = new Map<RunId, RunState>()
   const left = new Set(ids)
@@ -93,9 +107,10 @@ export async function waitForRuns(
     terminal.note(timeIsUp)
     return { runs: runs(), code: exitCodes.timeout }
   }
-  for (const [{ name, run }, tasks] of results === '' ? [] : ended) {
-    const directory = ids.length === 1 ? results : join(results, `${shortName(name)}-${run}`)
-    if (!(await copyResults(client, tasks, directory, terminal))) code ||= exitCodes.failure
+  for (const [id, tasks] of results === '' ? [] : ended) {
+    const run = { ...states.get(id), tasks }
+    const to = { results: folderOf(id), overwrite }
+    if (!(await copyResults(client, run, to, terminal))) code ||= exitCodes.failure
   }
   return { runs: runs(), code }
 }
@@ -103,10 +118,13 @@ export async function waitForRuns(
 /** Resolves with whether nothing is missing. */
 export async function copyResults(
   client: ClusterClient,
-  tasks: readonly RunTask[],
-  directory: string,
+  { tasks, ...owner }: ResultsOwner & { readonly tasks: readonly RunTask[] },
+  { results: directory, overwrite }: ResultsOptions,
   terminal: Terminal,
 ): Promise<boolean> {
+  // Another command may have filled the folder during the wait.
+  if (!overwrite) refuseOtherResults(directory, owner)
+  recordOwner(directory, owner)
   const { incomplete, notes } = await fetchResults(client, tasks, directory)
   for (const { index, problem } of incomplete.slice(0, FAILURES_SHOWN))
     terminal.note(`the results of task ${index} are incomplete: ${problem}`)

@@ -13,7 +13,7 @@ import type { Terminal } from '../terminal/terminal.ts'
 import { mayComplete } from '../workloads/lifecycle.ts'
 import { describeService, unlessMissing } from './client.ts'
 import { runListing } from './job-listings.ts'
-import { copyResults, deadlineOf, timeIsUp } from './job-wait.ts'
+import { copyResults, deadlineOf, type ResultsOptions, timeIsUp } from './job-wait.ts'
 import { resolveWorkload } from './names.ts'
 import { passing } from './runs.ts'
 import { tasksOfService } from './service-tasks.ts'
@@ -87,8 +87,7 @@ export async function tasksOfOneOff(client: ClusterClient, name: string) {
   return { tasks, isOver: run.state !== 'running' }
 }
 
-interface WaitOptions {
-  readonly results: string
+interface WaitOptions extends ResultsOptions {
   /** 0: none. */
   readonly timeout_ms: number
   readonly output: OutputFormat
@@ -98,7 +97,7 @@ interface WaitOptions {
 export async function waitForService(
   client: ClusterClient,
   name: string,
-  { results, timeout_ms, output }: WaitOptions,
+  { timeout_ms, output, ...to }: WaitOptions,
   terminal: Terminal,
 ): Promise<number> {
   const endMs = deadlineOf(timeout_ms)
@@ -118,7 +117,9 @@ export async function waitForService(
         ? `the service ${name} has completed`
         : `the service ${name} failed: ${run.reason}\nA service is restarted when it fails. To run it only once, write "deploy: { mode: replicated-job }" in its Compose file.`,
     )
-    const isComplete = results === '' || (await copyResults(client, ended, results, terminal))
+    // Every run of a service has the same id, but its tasks differ.
+    const own = { id: ended.map(({ task_id }) => task_id).join(), tasks: ended }
+    const isComplete = to.results === '' || (await copyResults(client, own, to, terminal))
     const least = run.state === 'finished' && isComplete ? exitCodes.ok : exitCodes.failure
     return Math.max(least, ...ended.map(({ exit_code = 0 }) => exit_code))
   }

@@ -1,6 +1,6 @@
 /** Copies the files that the tasks of a run have written from their sandboxes. */
 import { createHash } from 'node:crypto'
-import { constants, createReadStream, existsSync } from 'node:fs'
+import { constants, createReadStream } from 'node:fs'
 import { mkdir, open, readdir, stat } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -17,6 +17,7 @@ import { cutMode, notePathOf, previousPathOf, stampsPathOf } from '../runtime/ou
 import { readParts } from '../sandbox/sandbox-file.ts'
 import { groupSandboxOf, type Sandbox } from '../sandbox/task-files.ts'
 import { SHARED } from '../workloads/task-info.ts'
+import { isFolderOfTask } from './results-folder.ts'
 import { findSandbox } from './sandboxes.ts'
 
 const TASKS_AT_ONCE = 16
@@ -96,13 +97,13 @@ function firstOf(paths: string[], count: number): string {
   return paths.sort().slice(0, count).join(', ') + others
 }
 
-/** In the folders of these tasks and of earlier ones. A folder such as `2026` has no `stdout`. */
+/** In the folders of these tasks and of earlier ones. */
 async function filesOfTasks(directory: string, tasks: readonly RunTask[]): Promise<string[]> {
   const own = new Set(tasks.map(({ index }) => `${index}`))
   const files: string[] = []
   for (const name of await readdir(directory).catch(() => [])) {
     const folder = join(directory, name)
-    if (!own.has(name) && !(/^\d+$/.test(name) && existsSync(join(folder, 'stdout')))) continue
+    if (!own.has(name) && !isFolderOfTask(directory, name)) continue
     const entries = attempt(() => entriesBelow(folder)) ?? []
     for (const entry of entries) if (entry.isFile()) files.push(join(entry.parentPath, entry.name))
   }

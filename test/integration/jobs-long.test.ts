@@ -77,12 +77,17 @@ mkdir out; cat project/data.bin >out/copy; ln -s copy out/link; echo "$1"\n`
   assert.match(foreign.stderr, 'cannot fetch the files that were sent')
 })
 
-test('results say when they replace or join those of another run', slow, async () => {
+test('results join those of another run only with --overwrite, and say so', slow, async () => {
   file('mixed/2026/notes', 'mine')
   const results = ['--results', at('mixed')]
   await meseta('job', 'run', '-n', '2', '--cpus', '0.1', ...results, 'mixed', 'echo 1; touch old')
-  assert.not.match((await meseta('job', 'wait', 'mixed', ...results)).stderr, 'warning')
-  const { code, stderr } = await meseta('job', 'run', ...results, 'mixed', 'echo 2')
+  const again = await meseta('job', 'wait', 'mixed', ...results)
+  assert.equal([again.code, /warning/.test(again.stderr)], [0, false], again.stderr)
+  const refused = await meseta('job', 'run', ...results, 'mixed', 'echo 2')
+  assert.is(refused.code, exitCodeFor('CONFLICT'))
+  assert.match(refused.stderr, /has the results of another run.*--overwrite/s)
+  const { code, stderr } = await meseta('job', 'run', ...results, '--overwrite', 'mixed', 'echo 2')
+  assert.match(stderr, 'started run 2 of mixed')
   assert.is(code, 0, stderr)
   assert.match(stderr, `replaced the content of 1 file: ${at('mixed/0/stdout')}. `)
   assert.match(stderr, `mixed with 4 files: ${at('mixed/0/old')}, ${at('mixed/1/old')}, `)

@@ -21,7 +21,6 @@ import {
   callScheduler,
   describeJob,
   leaveStorageSetting,
-  overwriteSetting,
   roleSetting,
   withConsent,
   withinLogin,
@@ -128,7 +127,9 @@ export const runCommand = command({
     ...inputSettings,
     ...waitSettings,
     ...idSetting,
-    ...overwriteSetting,
+    overwrite: option.flag(
+      "also replace a job that comes from a document, or has a schedule or storage, and let --results write to a folder with another run's results",
+    ),
     ...leaveStorageSetting,
     generate_name: option.flag(
       'add a random suffix to the name, so that the submission is a job of its own',
@@ -188,7 +189,7 @@ export const runCommand = command({
       ),
     })
     const { job } = packed.documents
-    prepareResults(options)
+    prepareResults(options, starts.length > 1 ? undefined : { key })
     return withCluster(options, async (connected) => {
       const client = withinLogin(connected, options)
       if (follows) await checkParents(client, name, job[name] as JobDocument, terminal)
@@ -267,7 +268,7 @@ export const startCommand = command({
   run: ({ options, operands: [given = '', ...pairs], terminal }) => {
     const env = variablesOf(withOwnValues(pairs, terminal.env))
     const inputs = inputsOf(options, terminal)
-    prepareResults(options)
+    prepareResults(options, {})
     return withCluster(options, async (client) => {
       const name = await exactWorkload(client, 'job', given)
       const { job, document, caller } = await describeJob(client, name)

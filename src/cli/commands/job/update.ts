@@ -124,7 +124,7 @@ export const retryCommand = clusterCommand({
     const meant = isNamed ? found.one(runs) : found.one(runs.filter(hasFailures), 'failed run')
     const id = idOfRun(name, meant)
     const { run } = id
-    prepareResults(options)
+    prepareResults(options, id)
     const retried = await retryRun(client, id, settings)
     // Also those that were not given, for somebody who has changed the job and expects its values.
     const own = settingsText({ ...retried.settings, ...settings })
