@@ -9,8 +9,11 @@ import {
 } from '../../protocol/work/secrets.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
+import type { ServiceDocument } from '../workloads/spec.ts'
+import { usesStorage } from '../workloads/storage.ts'
+import { secretOf, secretsIn } from '../workloads/uses.ts'
 import { localAuthor } from './applying.ts'
-import { callScheduler } from './client.ts'
+import { callScheduler, describeService, inAllRoles, unlessMissing } from './client.ts'
 
 export type SecretChange = Reply<typeof SetSecret>['set_secret']
 
@@ -32,6 +35,38 @@ export async function setSecret(
     if (!(error instanceof CommandError) || !refusals.includes(error.code)) throw error
     throw new CommandError(error.code, error.message, 'The secret was not changed.')
   }
+}
+
+/**
+ * Stored data may be unusable without the present value, which nobody can read back.
+ * @throws CommandError CONFLICT if a service with storage would get another value
+ */
+export async function refuseChangeOverData(
+  client: ClusterClient,
+  given: string,
+  value: Uint8Array,
+): Promise<void> {
+  const { name, change } = await setSecret(client, given, value, { plan: true })
+  if (change !== 'change') return
+  const everywhere = inAllRoles(client)
+  const secret = (await listSecrets(everywhere)).find((each) => each.name === name)
+  // The value of a locked secret is lost already.
+  if (secret === undefined || secret.locked) return
+  const services: string[] = []
+  for (const user of secret.used_by.filter(({ kind }) => kind === 'service')) {
+    const found = await unlessMissing(describeService(everywhere, user.name))
+    const document = found?.document as ServiceDocument | undefined
+    if (document === undefined || !usesStorage(document)) continue
+    // The certificate of a route does not reach the tasks, and is renewed by scripts.
+    if (secretsIn(document).some((each) => secretOf(user.name, each) === name))
+      services.push(user.name)
+  }
+  if (services.length === 0) return
+  throw new CommandError(
+    'CONFLICT',
+    `the secret ${name} has another value, and the data of ${services.join(', ')} may depend on it`,
+    'The present value cannot be brought back. To replace it, add --overwrite.',
+  )
 }
 
 /** @throws CommandError NOT_FOUND, or CONFLICT while it is used */

@@ -280,7 +280,7 @@ withPostgres(
       writeFileSync(join(directory, 'postgresql.toml'), document)
       const env = { MESETA_NATS_URL: cluster().natsUrl }
       const setting = new Running(
-        ['secret', 'set', 'postgres-password'],
+        ['secret', 'set', '--overwrite', 'postgres-password'],
         env,
         Buffer.from(password),
       )

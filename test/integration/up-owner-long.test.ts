@@ -51,6 +51,9 @@ async function says(...args: string[]): Promise<string> {
   return stdout
 }
 
+const setPin = (value: string, ...flags: string[]) =>
+  new Running(['secret', 'set', 'pin', ...flags], {}, Buffer.from(value)).ended
+
 async function inService(name: string, command: string): Promise<string> {
   const exec = () => new Running(['service', 'exec', name, '--', 'sh', '-c', command]).ended
   const ran = async () => [await exec()].find(({ code }) => code === 0)
@@ -131,11 +134,11 @@ test("the README's framework runs after the printed line", slow, async () => {
 
 test('only a task with a login gets the secret, and no command line has it', slow, async () => {
   const file = join(examples, 'work.json')
-  const notes = { command: 'exec sleep 1000', storage: '10MB' }
+  const notes = { command: 'exec sleep 1000', storage: '10MB', secrets: { PIN: 'pin' } }
   const asker = { command: 'exec sleep 1000', login: 'actors' }
   writeFileSync(file, JSON.stringify({ service: { notes, asker } }))
+  await until(async () => (await setPin('1234')).code === 0, { what: 'the secret', ...patiently })
   await says('apply', '-f', file)
-  await new Running(['secret', 'set', 'pin'], userEnvironment(), Buffer.from('1234')).ended
   // Without the first digit, so that the output of the session is not a file with the secret.
   const url = await inService('asker', 'printenv MESETA_NATS_URL | cut -c9-')
   assert.match(url, `${secret().slice(1)}@`)
@@ -144,6 +147,15 @@ test('only a task with a login gets the secret, and no command line has it', slo
     attempt(() => readFileSync(`/proc/${pid}/cmdline`)),
   )
   assert.not.ok(lines.some((line) => line?.includes(secret())))
+})
+
+test('a secret of a service with storage changes only with --overwrite', slow, async () => {
+  const { code, stderr } = await setPin('0000')
+  assert.is(code, 1)
+  assert.match(stderr, /the data of notes may depend on it.*--overwrite/s)
+  assert.match((await setPin('1234')).stdout, 'already has this value')
+  assert.match((await setPin('0000', '--overwrite')).stdout, 'has a new value')
+  await inService('notes', 'test $PIN = 0000')
 })
 
 test('only the owner can read a file with the secret', () => {

@@ -8,7 +8,13 @@ import { referenceProblem } from '../../security/secrets/index.ts'
 import * as option from '../../settings/option.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
 import { replaceSecretKey } from '../../submit/secret-key.ts'
-import { listSecrets, removeSecret, type SecretChange, setSecret } from '../../submit/secrets.ts'
+import {
+  listSecrets,
+  refuseChangeOverData,
+  removeSecret,
+  type SecretChange,
+  setSecret,
+} from '../../submit/secrets.ts'
 import { type Listing, renderJson, renderListing } from '../../terminal/listing.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { timestamp } from '../../terminal/times.ts'
@@ -34,6 +40,7 @@ const set = command({
     exact: option.flag(
       'keep every byte, also the newline of a single line; the value may be binary or empty',
     ),
+    overwrite: option.flag('also change a secret that a service with storage uses'),
   },
   async run({ options, operands: [name = ''], terminal }) {
     // It is not quoted, because NAME=VALUE is a likely mistake.
@@ -49,7 +56,10 @@ const set = command({
         'standard input is empty, so the secret was not set',
         'For an empty value, add --exact.',
       )
-    const change = await withCluster(options, (client) => setSecret(client, name, value))
+    const change = await withCluster(options, async (client) => {
+      if (!options.overwrite) await refuseChangeOverData(client, name, value)
+      return setSecret(client, name, value)
+    })
     for (const warning of change.warnings ?? []) terminal.note(`warning: ${warning}`)
     const isLogin = shortName(name) === registryLoginSecret
     const problem = isLogin && loginSecretProblem(Buffer.from(value).toString())
