@@ -1,6 +1,7 @@
 """Shows a pool's progress on a terminal, and passes on what its calls have printed."""
 
 import contextlib
+import math
 import os
 import sys
 import time
@@ -41,11 +42,26 @@ class Console:
         """Saves the cursor, replaces the end of its line, and puts it back."""
         _write(sys.stderr, f"\x1b7\x1b[{self._column}G\x1b[K{text}\x1b8")
 
+    def note_reuse(self, age_seconds: float) -> None:
+        """Also without a terminal, and however logging is set up: the results may be outdated."""
+        self.clear()
+        _write(
+            sys.stderr,
+            f"meseta: the pool reuses results of an earlier program, up to {_age(age_seconds)} old."
+            " If the data that your function reads has changed, give the pool another name to"
+            " start afresh.\n",
+        )
+
     def relay(self, stdout: bytes, stderr: bytes) -> None:
         for stream, data in ((sys.stdout, stdout), (sys.stderr, stderr)):
             if data:
                 self.clear()
                 _write(stream, data.decode(errors="replace"))
+
+
+def _age(seconds: float) -> str:
+    minutes = max(1, math.ceil(seconds / 60))
+    return f"{minutes} min" if minutes < 120 else f"{math.ceil(minutes / 60)} h"
 
 
 def _columns() -> int:

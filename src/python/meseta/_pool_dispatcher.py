@@ -77,6 +77,10 @@ class Dispatcher:
         self._reasons: dict[str, str] = {}
         self._warned: set[str] = set()
         self._ended = threading.Event()
+        self._oldest_at: float | None = min(
+            (earlier["submitted"] for earlier in opened["earlier"]), default=None
+        )
+        """When the first earlier run was submitted. None once the user has been told."""
         for earlier in opened["earlier"]:
             self._add_earlier(earlier["key"], earlier["calls"])
         self._thread = threading.Thread(target=self._run, name="meseta.Pool", daemon=True)
@@ -384,6 +388,9 @@ class Dispatcher:
     ) -> None:
         """Only a result counts. The cause of a failure may have been removed since."""
         if outcomes and not outcomes[0][0]:
+            if self._oldest_at is not None:
+                self._console.note_reuse(time.time() - self._oldest_at)
+                self._oldest_at = None
             self._settle(call, False, outcomes[0][2], end["host"])
         elif not call.cancelled() and not self._take_over(call):
             self._repeat([call])

@@ -69,6 +69,8 @@ export interface Problem {
 export interface EarlierRun {
   readonly key: string
   readonly calls: Uint8Array
+  /** In seconds since the Unix epoch. */
+  readonly submitted: number
 }
 
 export type RunEvent =

@@ -232,7 +232,7 @@ class Pool {
       chunks.push(new Uint8Array(answer.get_file.data))
     }
     this.#add(key, run.progress.count).id = idOfRun(name, run)
-    return { key, calls: Buffer.concat(chunks) }
+    return { key, calls: Buffer.concat(chunks), submitted: run.due }
   }
 
   async #submit(run: PoolRun, { key, program, calls, count, parallelism }: Submit): Promise<void> {

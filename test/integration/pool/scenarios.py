@@ -327,8 +327,10 @@ class Programs(Scenario):
         first.wait()
         until(self.has_ended)
         self.go()
-        again = self.run_program(["a", "slow"], "stopped")
-        self.assertEqual((again.stdout.read(), again.wait()), ("a\nslow\n", 0))
+        again = self.run_program(["a", "slow"], "stopped", stderr=subprocess.PIPE)
+        printed, notes = again.communicate()
+        self.assertEqual((printed, again.returncode), ("a\nslow\n", 0))
+        self.assertRegex(notes, r"reuses results .* up to \d+ min old.* another name")
         self.assertEqual([len(self.starts(name)) for name in ("a", "slow")], [1, 2])
 
 
