@@ -400,7 +400,7 @@ test('a folder that became storage stays storage, whatever it holds later', asyn
   assert.equal(storageOf(first.web), ['/consume: folder-consume'])
   assert.match(
     first.warnings[0],
-    /becomes the storage folder-consume-.* consume on this machine is not used/,
+    /becomes the storage folder-consume-.* does not appear in consume on this machine/,
   )
   for (const facts of [{}, here]) {
     const later = await again(first, paperless, { 'consume/scan.pdf': 'x' }, { facts })

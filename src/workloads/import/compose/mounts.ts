@@ -233,7 +233,7 @@ export class Mounts {
     this.#warn(
       at,
       isEmptyFolder(source)
-        ? `becomes ${storage} on an agent: ${shownPath(source)} on this machine is not used`
+        ? `becomes ${storage} on an agent: what instances write does not appear in ${shownPath(source)} on this machine`
         : `stays ${storage}, which may have data: the files in ${shownPath(source)} do not arrive there`,
     )
   }
