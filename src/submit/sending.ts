@@ -7,6 +7,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   realpathSync,
   rmSync,
   type Stats,
@@ -23,6 +24,7 @@ import {
 } from '../../protocol/work/files.ts'
 import { mebibyte } from '../base/bytes.ts'
 import { CommandError, usage } from '../base/command-error.ts'
+import { warnOnce } from '../base/input/warn-once.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
 import type { JobDocument } from '../workloads/spec.ts'
 import { callScheduler } from './client.ts'
@@ -101,6 +103,10 @@ export function archiveOf(
       const copy = join(stage, name)
       mkdirSync(stats.isDirectory() ? copy : dirname(copy), { recursive: true })
       if (stats.isFile()) copyFileSync(source, copy)
+      if (isScriptWithCrlf(source, stats))
+        warnOnce(
+          `${source} has Windows line ends (CRLF), so it cannot be run as a command. Save it with LF`,
+        )
       chmodSync(copy, stats.isDirectory() || stats.mode & 0o100 ? 0o755 : 0o644)
     }
     // By these times, make and Python tell whether what they have built is current.
@@ -118,6 +124,12 @@ export function archiveOf(
   } finally {
     rmSync(stage, { recursive: true, force: true })
   }
+}
+
+/** The kernel takes the CR for a part of the interpreter's name, and reports a missing program. */
+function isScriptWithCrlf(path: string, stats: Stats): boolean {
+  const mayBeScript = stats.isFile() && (stats.mode & 0o100) !== 0 && stats.size < mebibyte
+  return mayBeScript && /^#![^\n]*\r\n/.test(readFileSync(path, 'latin1'))
 }
 
 /** The document with the files of an archive. They come last, so that they replace others of the same name. */

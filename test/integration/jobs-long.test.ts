@@ -95,11 +95,14 @@ test('results join those of another run only with --overwrite, and say so', slow
 
 test('results include the files that have kept the time of a sent file', slow, async () => {
   for (const name of ['packed', 'moved', 'replaced', 'untouched']) file(`in/${name}`, name[0]!)
+  file('in/windows.sh', '#!/bin/sh\r\n', 0o755)
   const line = 'cd in; gzip packed; mv moved renamed; cp -p untouched replaced'
   const options = ['--send', at('in'), '--results', at('kept')]
-  const { code, stderr } = await meseta('job', 'run', ...options, 'kept', line)
+  const env = { MESETA_NATS_URL: cluster().natsUrl }
+  const { code, stderr } = await new Running(['job', 'run', ...options, 'kept', line], env).ended
   assert.is(code, 0, stderr)
   assert.equal(readdirSync(at('kept', '0', 'in')), ['packed.gz', 'renamed', 'replaced'])
+  assert.match(stderr, `warning: ${at('in/windows.sh')} has Windows line ends`)
 })
 
 test('sent files keep their times, so that a stale build shows', slow, async () => {
