@@ -10191,6 +10191,10 @@ components:
                 type: "array"
                 items:
                   $ref: "#/components/schemas/Work.Storage"
+              retained:
+                type: "array"
+                items:
+                  $ref: "#/components/schemas/Work.RetainedData"
           next_page_token:
             type: "string"
           repeatable:
@@ -17464,6 +17468,23 @@ components:
           type: "array"
           items:
             type: "string"
+    Work.RetainedData:
+      type: "object"
+      required:
+        - "service"
+        - "index"
+        - "volumes"
+      properties:
+        service:
+          type: "string"
+        index:
+          type: "integer"
+          minimum: 0
+          maximum: 4294967295
+        volumes:
+          type: "object"
+          additionalProperties:
+            type: "number"
     Work.Route:
       type: "object"
       required:

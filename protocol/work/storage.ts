@@ -6,7 +6,7 @@
 import Type, { type Static } from 'typebox'
 import { answered } from '../schemas/calls.ts'
 import { list } from '../schemas/paging.ts'
-import { Double, named } from '../schemas/schema.ts'
+import { Double, mapOf, named, Uint32 } from '../schemas/schema.ts'
 import type { Volume } from '../v1/resources.ts'
 import { identified, name } from './fields.ts'
 
@@ -40,10 +40,26 @@ const storage = Type.Object({
 export interface WorkStorage extends Static<typeof storage> {}
 export const WorkStorage = named<WorkStorage>('Work.Storage', storage)
 
+const retained = Type.Object({
+  /** The full name of the removed service. */
+  service: Type.String(),
+  index: Uint32,
+  /** Sizes in MB, by directory. */
+  volumes: mapOf(Double),
+})
+export interface WorkRetainedData extends Static<typeof retained> {}
+export const WorkRetainedData = named<WorkRetainedData>('Work.RetainedData', retained)
+
 export const GetNamedStorage = list(
   'GET_NAMED_STORAGE',
   'All named storage, also if nothing mounts it.',
-  { get_named_storage: Type.Object({ storage: Type.Array(WorkStorage) }) },
+  {
+    get_named_storage: Type.Object({
+      storage: Type.Array(WorkStorage),
+      /** The data that the instances of removed services have left. */
+      retained: Type.Optional(Type.Array(WorkRetainedData)),
+    }),
+  },
 )
 
 export const CreateStorage = answered(

@@ -63,7 +63,8 @@ export async function readNamedStorage(client: ClusterClient) {
       shortName(given),
       namespaceOf(roleOfName(given) ?? roleOf(client), answer as Namespaces),
     )
-  return { all: [...answer.get_named_storage.storage], fullName }
+  const { storage, retained = [] } = answer.get_named_storage
+  return { all: [...storage], retained, fullName }
 }
 
 /** A warning for each storage whose agent the master has given up. None if no master tells. */

@@ -29,6 +29,7 @@ function saved(documents: object, storage: string[] = []): Record<string, string
     services,
     jobs: new Map(Object.entries(read.value.job)),
     storage: storage.map((name) => ({ name, size: 10 })),
+    retained: [],
     indexes: new Map(
       Array.from(services, ([name, { count }]) => [name, [...Array(count || 1).keys()]]),
     ),

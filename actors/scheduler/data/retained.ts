@@ -1,11 +1,11 @@
 /** Keeps the data of removed services, for a new service with the same name. */
-import { volumeLabelPrefix } from '../../../protocol/work/index.ts'
+import { volumeLabelPrefix, type WorkRetainedData } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import type { VolumeBinding, VolumeBindings } from '../core/groups.ts'
 import type { PendingRemoval } from '../core/state.ts'
-import type { Workload, WorkloadRecord } from '../core/workload.ts'
+import { servicePrefix, type Workload, type WorkloadRecord } from '../core/workload.ts'
 import { type DataState, storagePrefix } from './state.ts'
 
 /** Call this before a service is removed. */
@@ -27,6 +27,18 @@ export function retainVolumes(
     state.retainedVolumes.set(name, homes)
     state.records.put(storagePrefix + name, { homes }, then)
   }
+}
+
+/** The volumes that may have data, in the order of the names. */
+export function retainedData({ retainedVolumes, workloads }: DataState): WorkRetainedData[] {
+  return [...retainedVolumes]
+    .filter(([service]) => !workloads.has(servicePrefix + service))
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .flatMap(([service, bindings]) =>
+      Object.entries(bindings).flatMap(([index, { used, volumes }]) =>
+        used ? { service, index: Number(index), volumes } : [],
+      ),
+    )
 }
 
 /** Gives a new service the data of the last one with its name. */

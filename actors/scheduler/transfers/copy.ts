@@ -86,7 +86,7 @@ interface OpenSide extends Side {
 export class Copy {
   readonly #state: DataState
   readonly #transfer: Transfer
-  /** Undefined if the subject is named storage. */
+  /** Undefined if the subject is named storage, or its service was removed before. */
   readonly #workload: ServiceWorkload | undefined
   readonly #order: Order
   /** The id of each part's binding at the start. The transfer fails if a binding changes. */
@@ -201,9 +201,10 @@ export class Copy {
     const { record, cancelled, heardMs } = this.#transfer
     if (cancelled !== undefined) throw new TransferFailure(cancelled, 'CANCELLED')
     if (serviceOf(state, record.service) !== this.#workload)
-      throw new TransferFailure('the service was removed')
+      throw new TransferFailure(`the service was ${this.#workload ? 'removed' : 'applied again'}`)
     for (const [holder, id] of this.#homes) {
-      if ('service' in holder && serviceOf(state, holder.service) === undefined)
+      const isOther = 'service' in holder && holder.service !== record.service
+      if (isOther && serviceOf(state, holder.service) === undefined)
         throw new TransferFailure(`the service ${holder.service} was removed`)
       if (bindingOf(state, holder)?.id !== id)
         throw new TransferFailure('the instance has got other volumes in the meantime')

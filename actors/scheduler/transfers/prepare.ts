@@ -21,6 +21,7 @@ import {
   type TransferRecord,
 } from '../data/transfer.ts'
 import { agentOf, volumeIds } from '../data/volumes/on-agents.ts'
+import { serviceOf } from '../services/workload.ts'
 import { colocationOf, folderIn, type TransferRequest } from './parts.ts'
 import { type Destination, placesFor, type WantedVolumes } from './places.ts'
 import { agentsNow, answers, findSource, globalHostOf } from './sources.ts'
@@ -43,7 +44,15 @@ export interface Order extends TransferRequest {
  * The parts that have storage of their own. An instance that mounts only named storage has none.
  */
 export function partsWithStorage(state: DataState, record: TransferRecord): Part[] {
-  return partsOf(record).filter((part) => Object.keys(declaredSizes(state, part)).length > 0)
+  return partsOf(record).filter((part) => foldersOf(state, record, part).length > 0)
+}
+
+/** A removed service has no document, so a save takes all the volumes that it has left. */
+function foldersOf(state: DataState, { kind }: TransferRecord, part: Part): string[] {
+  const isRemoved = 'service' in part && serviceOf(state, part.service) === undefined
+  const volumes =
+    kind === 'save' && isRemoved ? bindingOf(state, part)?.volumes : declaredSizes(state, part)
+  return Object.keys(volumes ?? {})
 }
 
 /**
@@ -60,7 +69,7 @@ export function* prepare(state: DataState, transfer: Transfer, order: Order): St
     selected?.includes(folderIn(record, part, folder)) ?? true
   const hasWanted = (part: Part) =>
     bindingOf(state, part)?.used === true &&
-    Object.keys(declaredSizes(state, part)).some((folder) => isWanted(part, folder))
+    foldersOf(state, record, part).some((folder) => isWanted(part, folder))
   const parts = partsWithStorage(state, record).filter((part) => !selected || hasWanted(part))
   if (parts.length === 0)
     throw new TransferFailure(`${selected ? 'it' : 'its group'} has no data yet`, 'NOT_FOUND')

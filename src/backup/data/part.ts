@@ -18,6 +18,8 @@ const SavedData = Type.Object({
   live: Type.Optional(Type.Object({ volumes: Type.Array(Type.String()) })),
   /** For named storage: the services and jobs whose data it is. */
   users: Type.Optional(Type.Array(Type.String())),
+  /** The service was removed before the backup, which therefore lacks its document. */
+  removed: Type.Optional(Type.Boolean()),
   /** A state without a quorum was read from one replica, so it may lack changes. */
   stale: Type.Optional(Type.Boolean()),
   /** Those of the scheduler. They identify the cluster. */
@@ -28,8 +30,9 @@ export type SavedData = Static<typeof SavedData>
 export const serviceData: PartFormat<SavedData> = {
   kind: 'data',
   check: checker('data', SavedData),
-  describe({ source, section, live, stale }) {
-    const what = live ? 'a copy of live files' : `its ${source}`
+  describe({ source, section, live, removed, stale }) {
+    const files = removed ? 'the files of a removed service' : 'a copy of live files'
+    const what = live ? files : `its ${source}`
     const caveat = stale ? ' from one replica, which may lack the last changes' : ''
     return `${what}${caveat}, ${bytesText(section.length)} compressed`
   },

@@ -10,7 +10,7 @@ import { ignoreRefusal } from '../../cluster/refusals.ts'
 import { unrestoredAdvice } from '../../health/backups.ts'
 import { readAgents } from '../../health/facts.ts'
 import { describeService, listInstances } from '../../submit/client.ts'
-import { listNamedStorage } from '../../submit/storage.ts'
+import { readNamedStorage } from '../../submit/storage.ts'
 import { bytesText, sizeText } from '../../terminal/amounts.ts'
 import { oneLine } from '../../terminal/plain-text.ts'
 import { ownStorage } from '../../workloads/storage.ts'
@@ -55,11 +55,12 @@ export interface DataOptions extends Pick<Subject, 'options' | 'client' | 'signa
 }
 
 class TooLarge extends CommandError {
-  constructor({ service, users, ifTooLarge }: Unit, bytes: number) {
+  constructor({ service, index, users, ifTooLarge }: Unit, bytes: number) {
     const storage = storageOfSubject(service)
     const problem = `its files take ${bytesText(bytes)}, and a backup copies only ${sizeText(liveLimitMb)} unless a document asks for more`
     const whose = storage === undefined ? service : users?.join(' or ')
-    const command = storage === undefined ? `service save ${service}` : `storage save ${storage}`
+    const instance = index === undefined ? service : `${service} ${index}`
+    const command = storage === undefined ? `service save ${instance}` : `storage save ${storage}`
     const advice =
       ifTooLarge === 'fail'
         ? `Add a line to the document of ${whose}: backup = "live" copies all files, and backup = "none" leaves them out. For a database, see docs/operate/backup.md.`
@@ -109,7 +110,11 @@ export async function saveData(
         ...cause,
         failed: !isExpected(unit, error),
       })
-      for (const line of [rest, ...advice.split(/[\r\n]/)].filter(Boolean)) note(`${name}: ${line}`)
+      const wipe =
+        unit.removed &&
+        `The service was removed. If you no longer need its data: meseta service wipe ${unit.service} --yes`
+      for (const line of [rest, ...advice.split(/[\r\n]/), wipe].filter(Boolean))
+        note(`${name}: ${line}`)
     }
     spentMsByTeam.set(team, spentMs + performance.now() - startMs)
   }
@@ -158,7 +163,8 @@ export function splitReason(message: string): [reason: string, rest: string] {
 }
 
 async function readInventory({ client }: DataOptions, services: Documents): Promise<Inventory> {
-  const storage = (await listNamedStorage(client)).filter(({ location }) => location)
+  const { all, retained } = await readNamedStorage(client)
+  const storage = all.filter(({ location }) => location)
   const jobs = await readJobDocuments(
     client,
     storage.flatMap((each) => each.jobs),
@@ -166,7 +172,7 @@ async function readInventory({ client }: DataOptions, services: Documents): Prom
   const indexes = new Map<string, number[]>()
   for (const [name, document] of services)
     if (ownStorage(document)) indexes.set(name, await indexesWithData(client, name, document))
-  return { services, jobs, storage, indexes }
+  return { services, jobs, storage, indexes, retained }
 }
 
 /** Writes the sections of one backup. */
@@ -183,7 +189,7 @@ class Copies {
 
   async save(unit: Unit): Promise<SavedData> {
     const { options, client, signal, draft, timeoutMs } = this.#settings
-    const { service, index, source, live, users, storageMb } = unit
+    const { service, index, source, live, users, removed, storageMb } = unit
     const late = new AbortController()
     const timer = setTimeout(
       () => late.abort(new Error(`it took longer than the data timeout of ${timeoutMs / 1000} s`)),
@@ -209,13 +215,13 @@ class Copies {
       else if (source === 'dump') await saveDump(subject, sink)
       else await this.#saveFiles(unit, subject, sink)
       // A restore may have begun during the copy.
-      await requireRestored(subject)
+      if (!removed) await requireRestored(subject)
     }
     try {
-      await requireRestored(subject)
+      if (!removed) await requireRestored(subject)
       const section = (key && this.#shared.get(key)) || (await draft.add(write))
       if (key) this.#shared.set(key, section)
-      return defined({ service, index, source, section, live, users, stale })
+      return defined({ service, index, source, section, live, users, removed, stale })
     } finally {
       clearTimeout(timer)
     }

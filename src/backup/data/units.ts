@@ -5,7 +5,7 @@
  * copy: its files are read while they change. Named storage goes with the services that write to it,
  * because their volumes must fit together. Otherwise it is a unit of its own.
  */
-import type { WorkStorage } from '../../../protocol/work/index.ts'
+import type { WorkRetainedData, WorkStorage } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
 import type { JobDocument, ServiceDocument } from '../../workloads/spec.ts'
 import { ownStorage } from '../../workloads/storage.ts'
@@ -20,10 +20,12 @@ export interface Inventory {
   readonly storage: ReadonlyArray<Pick<WorkStorage, 'name' | 'size'>>
   /** By service: the instances that have volumes, and are still a part of it. */
   readonly indexes: ReadonlyMap<string, readonly number[]>
+  /** What removed services have left. */
+  readonly retained: readonly WorkRetainedData[]
 }
 
 /** The data of one part. */
-export interface Unit extends Pick<SavedData, 'service' | 'source' | 'live' | 'users'> {
+export interface Unit extends Pick<SavedData, 'service' | 'source' | 'live' | 'users' | 'removed'> {
   readonly index: number | undefined
   /** Its size according to the documents. */
   readonly storageMb: number
@@ -56,6 +58,11 @@ export function unitsOf(inventory: Inventory): Unit[] {
   }
   for (const storage of inventory.storage)
     if (!covered.has(storage.name)) units.push(...namedUnit(inventory, storage, asked))
+  units.push(
+    ...inventory.retained
+      .filter(({ service }) => !inventory.services.has(service))
+      .map(retainedUnit),
+  )
   // A stop may take down other services that share the storage, and their dumps would fail.
   return units.sort((a, b) => Number(a.stops === true) - Number(b.stops === true))
 }
@@ -133,6 +140,19 @@ function namedUnit(
   if (lines.length > 0 && lines.every((line) => line === 'none' || line === 'dump')) return []
   const live = { volumes: [storageSubject(shortName(name))] }
   return [{ ...unit, live, ifTooLarge: choiceOf(lines) }]
+}
+
+/** No document is left that could choose another way, or ask for a larger copy. */
+function retainedUnit({ service, index, volumes }: WorkRetainedData): Unit {
+  return {
+    service,
+    index,
+    source: 'storage',
+    live: { volumes: Object.keys(volumes) },
+    removed: true,
+    storageMb: sumOf(Object.values(volumes)),
+    ifTooLarge: 'leave out',
+  }
 }
 
 /** A backup fails only while some document has yet to decide. */

@@ -13,7 +13,7 @@ import { bindingOf } from '../../data/holders.ts'
 import { type NamedStorage, namedPrefix, usersOfStorage } from '../../data/mounts.ts'
 import { removeNamed, saveNamed } from '../../data/named.ts'
 import { lostDataOf } from '../../data/restores.ts'
-import { dropRetainedVolumes } from '../../data/retained.ts'
+import { dropRetainedVolumes, retainedData } from '../../data/retained.ts'
 import { type DataState, storagePrefix } from '../../data/state.ts'
 import type { Holder } from '../../data/subjects.ts'
 import { transfersWith } from '../../data/transfer.ts'
@@ -68,7 +68,9 @@ export const storageCalls: Handlers<DataState, Types> = {
     const all = [...state.namedStorage.values()]
       .filter(({ name }) => mayUse(caller, name) && (users.get(name) ?? []).every(isSeen))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
-    answer.listed({ get_named_storage: { storage: entries(all, describer(state)) } })
+    const left = retainedData(state).filter(({ service }) => mayUse(caller, service))
+    const retained = left.length > 0 && { retained: entries(left, (each) => each) }
+    answer.listed({ get_named_storage: { storage: entries(all, describer(state)), ...retained } })
   },
 
   CREATE_STORAGE(state, { create_storage: { name, size }, request_id: id }, answer, caller) {

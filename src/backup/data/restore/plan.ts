@@ -74,7 +74,7 @@ function toReplaceBy(operand: string): string {
 function planService(part: Part, facts: Facts | undefined, flags: Flags, nowMs: number): Decision {
   const { service, saved } = part
   const { force, isNew } = flags
-  if (facts === undefined) return withoutService(service, flags)
+  if (facts === undefined) return withoutService(part, flags)
   const { places, quorum } = facts
   const unfinished = returnedAmong(places, facts.unfinished?.homes) ? undefined : facts.unfinished
   const toReplace = toReplaceBy(saved.service)
@@ -155,8 +155,11 @@ function toGiveUp({ hostname, agent_id }: Place): string {
   return `meseta host lost ${hostname} --yes. In a cluster that was started by hand: meseta agent gone ${agent_id} --yes`
 }
 
-function withoutService(service: string, { areNamed }: Flags): Decision {
-  const advice = `To bring it back, apply the output of "meseta backup extract FILE ${service} --document". It then gets its kept volumes back, which may be newer than the backup, so look at its data first. To replace that data with the backup's, add: ${service} --force`
+function withoutService({ service, saved }: Part, { areNamed }: Flags): Decision {
+  const document = saved.removed
+    ? 'its document'
+    : `the output of "meseta backup extract FILE ${service} --document"`
+  const advice = `To bring it back, apply ${document}. It then gets its kept volumes back, which may be newer than the backup, so look at its data first. To replace that data with the backup's, add: ${service} --force`
   if (!areNamed) return leaveOut(`the service was removed. ${advice}`)
   const error = new CommandError('NOT_FOUND', `there is no service ${service}`, advice)
   return { to: 'refuse', error }
