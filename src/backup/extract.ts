@@ -11,15 +11,19 @@ import { didYouMean } from '../base/input/suggestions.ts'
 import { itemsOf } from '../containers/volumes/items.ts'
 import { partName, type SavedData, standsFor } from './data/part.ts'
 import { partsNamed } from './data/selection.ts'
+import { sizesIn } from './data/storage.ts'
 import { servicesIn } from './documents.ts'
 import type { Backup, Part } from './file.ts'
 import { isData } from './index.ts'
+import { isArchiveOf, isStateFileOf } from './saved-files.ts'
 import { checkSection, readSection } from './sections.ts'
 import { encodeState, type NamedValue } from './state-file.ts'
 import { ArchiveWriter, removeAbandoned } from './storage/writing.ts'
 
 export interface Extraction {
   readonly data: SavedData
+  /** When the backup began, in ISO 8601. */
+  readonly saved: string
   /** Of the open backup. */
   readonly descriptor: number
   readonly signal: AbortSignal
@@ -75,6 +79,14 @@ export function unknownService(service: string, known: readonly string[]): Comma
   return new CommandError('NOT_FOUND', `the backup has no service ${service}`, next)
 }
 
+/** For storage or a state. */
+export function isEarlierExtract(path: string, { data, descriptor }: Extraction): boolean {
+  const { source, service, index = 0, section } = data
+  if (source !== 'storage') return isStateFileOf(path, service)
+  const folders = Object.keys(sizesIn(() => readSection(descriptor, section)))
+  return isArchiveOf(path, { service, index }, folders)
+}
+
 /** Replaces the file only once the new one is whole. */
 export async function extractToFile(extraction: Extraction, path: string): Promise<void> {
   if (extraction.data.source === 'storage') return writeArchive(extraction, path)
@@ -116,7 +128,7 @@ export async function writeFile(path: string, bytes: Bytes, signal: AbortSignal)
 }
 
 /** A dump as its command has printed it, or a state as `meseta store save` writes it. */
-function bytesOf({ data, descriptor }: Extraction): Bytes {
+function bytesOf({ data, saved, descriptor }: Extraction): Bytes {
   const frames = () => readSection(descriptor, data.section)
   if (data.source === 'dump') return frames()
   async function* pages() {
@@ -124,11 +136,12 @@ function bytesOf({ data, descriptor }: Extraction): Bytes {
     for (const frame of frames()) count += (unpack(frame) as NamedValue[]).length
     for (const frame of frames()) yield { count, variables: unpack(frame) as NamedValue[] }
   }
-  return encodeState(pages())
+  return encodeState(pages(), { service: data.service, saved })
 }
 
 /** The tar archive of `meseta service save`. */
-async function writeArchive({ data, descriptor, signal }: Extraction, path: string): Promise<void> {
+async function writeArchive(extraction: Extraction, path: string): Promise<void> {
+  const { data, saved, descriptor, signal } = extraction
   // Signals arrive only between turns.
   const progress = () => nextTurn().then(() => signal.throwIfAborted())
   const writer = new ArchiveWriter(path)
@@ -137,7 +150,7 @@ async function writeArchive({ data, descriptor, signal }: Extraction, path: stri
       for (const item of itemsOf(frame)) writer.take(item)
       await progress()
     }
-    await writer.finish({ service: data.service, index: data.index ?? 0 }, progress)
+    await writer.finish({ service: data.service, index: data.index ?? 0, saved }, progress)
   } finally {
     writer.discard()
   }

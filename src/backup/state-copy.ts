@@ -15,19 +15,29 @@ import { syncToDisk } from '../adapters/storage/whole-file.ts'
 import { CommandError, codeOf, usage } from '../base/command-error.ts'
 import { onStopSignals } from '../base/signals.ts'
 import type { RemoteState } from '../cluster/states.ts'
-import { decodeState, encodeState, type NamedValue } from './state-file.ts'
+import {
+  decodeState,
+  encodeState,
+  type NamedValue,
+  type Origin,
+  originOfState,
+} from './state-file.ts'
 import type { StateReader } from './state-reading.ts'
 
 const commitsMax = 8
 const restoreAgain = 'Its entities stay stopped. Run "meseta store restore" again.'
 
 /** Resolves with the number of variables. `-` is standard output. */
-export async function saveState(reader: StateReader, path: string): Promise<number> {
+export async function saveState(
+  reader: StateReader,
+  path: string,
+  origin?: Origin,
+): Promise<number> {
   const draft = `${path}.${crypto.randomUUID().slice(0, 8)}.tmp`
   // A slow reader of the output would let the snapshot expire.
   const file = await (path === '-' ? scratchFile() : open(draft, 'ax', 0o600))
   try {
-    const count = await untilSignal(writeSnapshot(reader, file))
+    const count = await untilSignal(writeSnapshot(reader, file, origin))
     if (path === '-') {
       const bytes = file.createReadStream({ start: 0, autoClose: false })
       await pipeline(bytes, process.stdout, { end: false })
@@ -44,14 +54,15 @@ export async function saveState(reader: StateReader, path: string): Promise<numb
   }
 }
 
-function writeSnapshot(reader: StateReader, file: FileHandle): Promise<number> {
+function writeSnapshot(reader: StateReader, file: FileHandle, origin?: Origin): Promise<number> {
   return reader.read(async (pages) => {
     await file.truncate()
-    for await (const bytes of encodeState(pages)) await file.appendFile(bytes)
+    for await (const bytes of encodeState(pages, origin)) await file.appendFile(bytes)
   })
 }
 
 export interface SavedFile {
+  readonly origin?: Origin | undefined
   readonly names: ReadonlySet<string>
   variables(): Iterable<NamedValue>
 }
@@ -69,8 +80,10 @@ export async function withSavedFile<T>(
     if (!found?.isFile())
       for await (const bytes of found ? createReadStream(path) : process.stdin)
         await file.appendFile(bytes)
-    const variables = () => decodeState(file.fd, found ? path : 'the input')
-    return await use({ names: new Set(Array.from(variables(), ({ name }) => name)), variables })
+    const title = found ? path : 'the input'
+    const variables = () => decodeState(file.fd, title)
+    const names = new Set(Array.from(variables(), ({ name }) => name))
+    return await use({ origin: originOfState(file.fd, title), names, variables })
   } finally {
     await file.close()
   }

@@ -120,7 +120,11 @@ export async function replicasBelow(reach: Reach, id: string) {
 }
 
 /** The name of a replicated state. Otherwise empty. */
-export async function serviceOf(ask: Ask, id: string, { node }: NodeInfo): Promise<string> {
+export async function serviceOf(
+  ask: Ask,
+  id: string,
+  { node }: Pick<NodeInfo, 'node'>,
+): Promise<string> {
   const located = await ask(pid(id, node), LocateState, {}).catch(() => undefined)
   if (located?.name !== undefined) return located.name
   // A state that is starting may not answer, but a service's nodes are named after it.

@@ -99,10 +99,17 @@ test('a backup has the state and all storage', slow, async () => {
     ],
   )
   const extracted = async (name: string) => {
-    await run(`backup extract ${file} ${name} --file ${file}.tar`)
-    return readFileSync(`${file}.tar`, 'latin1').match(/saved \d/g)
+    await run(`backup extract ${file} ${name} --file ${file}.${name}.tar`)
+    return readFileSync(`${file}.${name}.tar`, 'latin1').match(/saved \d/g)
   }
   assert.equal([await extracted('nightly'), await extracted('web')], [['saved 1'], ['saved 2']])
+  assert.equal(await extracted('web'), ['saved 2'])
+  for (const what of ['nightly', 'shop', 'web --document']) {
+    const { stderr } = await attempt(`backup extract ${file} ${what} --file ${file}.web.tar`)
+    assert.match(stderr, /web.tar exists.*--force/s)
+  }
+  const { stderr } = await attempt(`service restore redis --file ${file}.web.tar --yes`)
+  assert.match(stderr, /saved from instance 0 of web on 2.*not from the storage cache/)
 })
 
 test('lost data comes back from a live copy only by its name', slow, async () => {
@@ -152,6 +159,10 @@ test('--stale saves the last replica of a state', slow, async () => {
   const [said, saidOfFile] = await Promise.all(copies.map(run))
   assert.match(said, /from trio-0 alone. That copy may lack the last changes/)
   assert.match(saidOfFile, 'saved 1 variable')
+  const mistaken = await attempt(`store restore ${file}.state --service shop --force`)
+  assert.match(mistaken.stderr, /saved from trio on 2.*not from shop.*--other-source/s)
+  for (const line of [`store save ${file}.state --service shop`, `registry save ${file}.state`])
+    assert.match((await attempt(line)).stderr, /not an earlier save.*--force/s)
   await run(`backup restore-data ${file}.last trio --force`)
   assert.is(await run('store get greeting --service trio'), 'last')
 })

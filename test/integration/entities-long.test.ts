@@ -125,7 +125,7 @@ test('a saved state continues in another service, with its keys and timers', slo
   await start('copy')
   await refused('entity get order o-1', 2, /copy, shop[\s\S]*--service/)
   await refused('store ls', 2, /--service: copy, shop/)
-  const args = ['store', 'restore', '-', '--service', 'copy']
+  const args = ['store', 'restore', '-', '--service', 'copy', '--other-source']
   assert.match((await new Running(args, env(), readFileSync(file)).ended).stdout, /^restored \d+/)
   const get = async (service: string) => {
     const { state, timers } = JSON.parse(
@@ -152,16 +152,16 @@ test('a restore refuses a bad file, and replaces variables only by force', slow,
     writeFileSync(join(project, 'bad'), bytes)
     await refused(`store restore ${join(project, 'bad')} --service copy --force`, 2, text)
   }
-  await refused(`store restore ${file} --service copy`, 1, /--force/)
+  await refused(`store restore ${file} --service copy --other-source`, 1, /--force/)
   assert.is(await done('store get newer --service copy'), 'x')
-  await done(`store restore ${file} --service copy --force`)
+  await done(`store restore ${file} --service copy --other-source --force`)
   await refused('store get newer --service copy', 3, /no variable/)
 })
 
 test('an interrupted restore stops entities and saves, until it is run again', slow, async () => {
   await done('store set --service copy -- @restoring x')
   const before = readFileSync(file)
-  await refused(`store save ${file} --service copy`, 1, /restore has not ended/)
+  await refused(`store save ${file} --service copy --force`, 1, /restore has not ended/)
   assert.ok(before.equals(readFileSync(file)))
   assert.equal(readdirSync(join(file, '..')), ['shop.state'])
   await refused(
@@ -169,7 +169,7 @@ test('an interrupted restore stops entities and saves, until it is run again', s
     1,
     /in time|no node/,
   )
-  await done(`store restore ${file} --service copy`)
+  await done(`store restore ${file} --service copy --other-source`)
   assert.match(await done('entity ask order o-2 PAY {"card":"a"} --service copy'), '"paid"')
 })
 

@@ -1,5 +1,6 @@
 /** The data of a service, while its agent leaves and returns under new ids. */
-import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { GetAgents, GetHealth } from '../../protocol/operator/index.ts'
 import { clusterFor } from '../support/cluster.ts'
@@ -82,6 +83,13 @@ test('a saved file restores the data, and a damaged one changes nothing', async 
     timeoutMs: 60_000,
   })
   writeFileSync(inVolume('rows'), 'saved', { mode: 0o600 })
+  const refusal = async (...args: string[]) =>
+    (await meseta(args, { MESETA_NATS_URL: cluster().natsUrl })).stderr
+  assert.match(
+    await refusal('service', 'save', 'kept', '--file', file),
+    /not an earlier save.*--force/s,
+  )
+  assert.match(readFileSync(file, 'utf8'), '[service.kept]')
   await run('service', 'save', 'kept', '--file', saved)
   await hasStarted(2)
   writeFileSync(inVolume('rows'), 'later')
@@ -89,15 +97,44 @@ test('a saved file restores the data, and a damaged one changes nothing', async 
   const whole = readFileSync(saved)
   writeFileSync(saved, whole.toString('latin1').replace('saved\0', 'Saved\0'), 'latin1')
   const restore = ['service', 'restore', 'kept', '--file', saved, '--yes']
-  const refused = await meseta(restore, { MESETA_NATS_URL: cluster().natsUrl })
-  assert.match(refused.stderr, 'is damaged')
+  assert.match(await refusal(...restore), 'is damaged')
   assert.is(readFileSync(inVolume('rows'), 'utf8'), 'later')
 
   writeFileSync(saved, whole)
   await run(...restore)
   assert.is(readFileSync(inVolume('rows'), 'utf8'), 'saved')
   assert.is(statSync(inVolume('rows')).mode & 0o777, 0o600)
+
+  writeFileSync(file, '[service.other]\nstorage = "10MB"\ncount = 0\ncommand = "true"\n')
+  await run('apply', '-f', file)
+  const copy = ['service', 'restore', 'other', '--file', saved, '--yes']
+  assert.match(await refusal(...copy), /saved from instance 0 of kept on 2.*--other-source/s)
+  assert.match(await run(...copy, '--other-source'), 'restored instance 0 of other')
+  assert.match(await refusal('service', 'save', 'other', '--file', saved), 'not an earlier save')
+})
+
+test('the data of a removed service is saved, backed up and restored', {
+  timeoutMs: 180_000,
+}, async () => {
+  const backup = join(directory, 'backup')
+  const archive = join(directory, 'removed.tar')
+  const rowsIn = () => String(execFileSync('tar', ['-xOf', archive, 'volumes/data/rows']))
   await run('service', 'rm', 'kept')
+  await run('service', 'save', 'kept', '--file', archive)
+  assert.is(rowsIn(), 'saved')
+  const parts = await run('backup', 'save', backup, '--unencrypted')
+  assert.match(parts, /data:kept:0 +the files of a removed service/)
+  await run('service', 'wipe', 'kept', '--yes')
+  await run('backup', 'extract', backup, 'kept', '--file', archive)
+  assert.is(rowsIn(), 'saved')
+
+  const file = join(directory, 'kept.toml')
+  writeFileSync(file, '[service.kept]\nstorage = "10MB"\ncount = 0\ncommand = "true"\n')
+  await run('apply', '-f', file)
+  assert.match(await run('backup', 'restore-data', backup, 'kept'), 'restored data:kept:0')
+  rmSync(archive)
+  await run('service', 'save', 'kept', '--file', archive)
+  assert.is(rowsIn(), 'saved')
 })
 
 test.run()

@@ -48,7 +48,7 @@ export async function restoreAsMember([host]: readonly Host[]): Promise<void> {
   await asAnn('meseta apply -f copy.toml')
   await shows('meseta service ls', '2/2')
   assert.match(await asAnn('meseta entity ls || true'), /DENIED[\s\S]*--service/)
-  await asAnn('meseta store restore - --service copy <locks.state')
+  await asAnn('meseta store restore - --service copy --other-source <locks.state')
   await asAnn('meseta store set greeting hello --service copy')
   assert.match(await asAnn('meseta entity get lock door --service copy'), '"holder": "ann"')
   assert.match(await asAnn('meseta task exec copy-1 -- meseta entity ls'), /eng\/copy +lock +1 +1/)

@@ -13,7 +13,7 @@ import { documentIn, sentFilesIn, servicesIn } from '../../src/backup/documents.
 import { extractToFile, extractToStream, findData } from '../../src/backup/extract.ts'
 import { decodeBackup, encodeBackup } from '../../src/backup/file.ts'
 import { withBackup } from '../../src/backup/index.ts'
-import { decodeState } from '../../src/backup/state-file.ts'
+import { decodeState, originOfState } from '../../src/backup/state-file.ts'
 import { checkArchive } from '../../src/backup/storage/reading.ts'
 import { clientOf } from '../../src/cluster/connection.ts'
 import { nextPiece } from '../../src/containers/volumes/items.ts'
@@ -43,7 +43,7 @@ async function backupWith(source: string, frames: readonly Uint8Array[]) {
   draft.discard()
   const extract = (use) =>
     withBackup(path, '', (backup, descriptor) =>
-      use({ data: findData(backup, 'db', undefined), descriptor, signal }),
+      use({ data: findData(backup, 'db', undefined), saved: backup.saved, descriptor, signal }),
     )
   return {
     directory,
@@ -84,7 +84,7 @@ test('storage becomes an archive that tar and "service restore" read', async () 
   const items = new VolumeReader({ data }, { users: [], others: 'trusted' }).pass(true)
   const { toFile, toBytes, output } = await backupWith('storage', [nextPiece(items).data])
   await toFile()
-  await checkArchive(output, async () => {})
+  assert.is((await checkArchive(output, async () => {})).saved, '2030-01-01T00:00:00Z')
   const input = await toBytes()
   assert.is(String(execFileSync('tar', ['-xO', 'volumes/data/photo'], { input })), 'pixels')
 })
@@ -96,6 +96,7 @@ test('a state becomes a file that "store restore" reads', async () => {
   await toFile()
   const descriptor = fs.openSync(output, 'r')
   assert.equal([...decodeState(descriptor, output)], variables)
+  assert.equal(originOfState(descriptor, output), { service: 'db', saved: '2030-01-01T00:00:00Z' })
   fs.closeSync(descriptor)
 })
 

@@ -19,7 +19,7 @@ import { ArchiveWriter } from './writing.ts'
 
 export { pack } from './packing.ts'
 export { type ProjectPart, readProject, writeProject } from './project.ts'
-export { checkArchive, type Progress, type Source } from './reading.ts'
+export { checkArchive, describeArchive, type Progress, type Source } from './reading.ts'
 
 /** A slow line needs this for a piece. */
 const REQUEST_MS = 10_000

@@ -32,6 +32,11 @@ const Description = message(
   Type.Object({ format: Type.Literal(1), project: Type.String(), parts: Type.Array(Part) }),
 )
 
+interface SavedProject {
+  readonly project: string
+  readonly parts: ReadonlyArray<ProjectPart & { readonly source: Source }>
+}
+
 /**
  * Replaces the file once the new one is durable and has been read back. Resolves with its size.
  * @param save writes one part to a file
@@ -75,7 +80,7 @@ export async function writeProject(
     }
     append(Buffer.alloc(2 * RECORD_BYTES))
     fs.fsyncSync(descriptor)
-    for (const { source } of readProject(draft) ?? []) await checkArchive(source, progress)
+    for (const { source } of readProject(draft)?.parts ?? []) await checkArchive(source, progress)
     fs.renameSync(draft, path)
     syncToDisk(dirname(path))
     return size
@@ -86,10 +91,10 @@ export async function writeProject(
 }
 
 /**
- * The parts, and where their archives are; undefined if it is not the file of a project.
+ * The project, its parts, and where their archives are; undefined if it is not the file of a project.
  * @throws CommandError DAMAGED
  */
-export function readProject(path: string): Array<ProjectPart & { source: Source }> | undefined {
+export function readProject(path: string): SavedProject | undefined {
   const damaged = (problem = 'is damaged') =>
     new CommandError('DAMAGED', `${path} ${problem}`, 'Nothing has changed.')
   if (fs.statSync(path).size < RECORD_BYTES) return undefined
@@ -109,13 +114,14 @@ export function readProject(path: string): Array<ProjectPart & { source: Source 
     const description = parseJson(text) as Static<typeof Description.body> | undefined
     if (Number(description?.format) > 1) throw damaged('comes from a newer release')
     if (description === undefined || Description.check(description)) throw damaged()
-    return description.parts.map((part) => {
+    const parts = description.parts.map((part) => {
       const header = readHeader(read)
       if (header === undefined) throw damaged()
       const source = { path, start: position, size: header.size }
       position += header.size
       return { ...part, source }
     })
+    return { project: description.project, parts }
   } finally {
     fs.closeSync(descriptor)
   }

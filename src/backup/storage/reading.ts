@@ -192,6 +192,13 @@ export class ArchiveReader {
   }
 }
 
+/** Reads only the beginning of the file. @throws CommandError DAMAGED */
+export function describeArchive(source: Source): Description {
+  const reader = new ArchiveReader(source)
+  reader.close()
+  return reader.description
+}
+
 /** Reads the whole file. @throws CommandError DAMAGED */
 export async function checkArchive(source: Source, progress: Progress): Promise<Description> {
   const reader = new ArchiveReader(source)

@@ -28,6 +28,9 @@ import { checksumName, type Description, descriptionName, directoriesOf } from '
 import { checkArchive, type Progress } from './reading.ts'
 import { encodeHeader, type Header, padded, paddingOf, RECORD_BYTES } from './tar.ts'
 
+/** Without `saved`, the data is from now. */
+type Origin = Pick<Description, 'service' | 'index'> & Partial<Pick<Description, 'saved'>>
+
 export class ArchiveWriter {
   isComplete = false
   readonly #path: string
@@ -63,7 +66,7 @@ export class ArchiveWriter {
   }
 
   /** Replaces the file once the new one is durable and has been read back. Resolves with its size. */
-  async finish(of: Pick<Description, 'service' | 'index'>, progress: Progress): Promise<number> {
+  async finish(of: Origin, progress: Progress): Promise<number> {
     const draft = `${this.#directory}/archive`
     this.#descriptor = fs.openSync(draft, 'wx', 0o600)
     try {
@@ -82,7 +85,7 @@ export class ArchiveWriter {
     fs.rmSync(this.#directory, { recursive: true, force: true })
   }
 
-  async #writeAll(of: Pick<Description, 'service' | 'index'>, progress: Progress): Promise<void> {
+  async #writeAll(of: Origin, progress: Progress): Promise<void> {
     const { volumes = {}, user } = this.#begin ?? {}
     const folders = Object.keys(volumes)
     const directories = directoriesOf(folders)
@@ -97,7 +100,7 @@ export class ArchiveWriter {
     const description: Description = {
       format: 1,
       ...of,
-      saved: new Date().toISOString(),
+      saved: of.saved ?? new Date().toISOString(),
       ...(user && { user }),
       volumes: folders.map((folder, at) => ({
         folder,

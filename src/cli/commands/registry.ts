@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { writeWhole } from '../../adapters/storage/whole-file.ts'
 import { isBackup } from '../../backup/file.ts'
 import { leadingNode, restoreRegistry } from '../../backup/registry.ts'
+import { requireReplaceable } from '../../backup/saved-files.ts'
 import { CommandError, codeOf, usage } from '../../base/command-error.ts'
 import { decodeText } from '../../base/input/file-text.ts'
 import { asNode } from '../../cluster/nodes.ts'
@@ -20,6 +21,7 @@ import { timestamp } from '../../terminal/times.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
 import { command, noun } from '../options/command.ts'
 import { outputFile } from '../options/output-file.ts'
+import { forceSaveSetting } from '../options/saved-files.ts'
 
 const withoutLeader =
   'One master has it, too: add --node NAME. To see who is left: meseta log status'
@@ -44,6 +46,7 @@ const save = clusterCommand({
       'read only the copy of this master (default: the committed registry)',
       'NAME',
     ),
+    ...forceSaveSetting,
   },
   async run({ client, options, operands, terminal }) {
     const [file = ''] = operands
@@ -51,8 +54,11 @@ const save = clusterCommand({
     const source = { cluster: options.cluster, node, alone: options.node !== '' }
     const backup = await asNode(options, (ask) => readRegistry(ask, source, new Date()))
     if (file === '-') return terminal.out(backupText(backup))
+    const path = outputFile(file)
+    const isEarlierSave = () => readBackup(path).cluster === backup.cluster
+    requireReplaceable(path, options, `the registry of ${backup.cluster}`, isEarlierSave)
     // An interrupted backup leaves the previous one intact.
-    writeWhole(outputFile(file), backupText(backup), 0o600)
+    writeWhole(path, backupText(backup), 0o600)
     terminal.out(`saved to ${file}: ${summaryOf(backup)}\n`)
   },
 })

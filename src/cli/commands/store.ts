@@ -7,6 +7,13 @@ import {
   FetchVariables,
   StoreVariable,
 } from '../../../protocol/state/index.ts'
+import {
+  areOtherServices,
+  isStateFileOf,
+  originText,
+  otherSource,
+  requireReplaceable,
+} from '../../backup/saved-files.ts'
 import { restoreState, saveState, withSavedFile } from '../../backup/state-copy.ts'
 import { snapshotReader, stateReader } from '../../backup/state-reading.ts'
 import { CommandError, commandError, usage } from '../../base/command-error.ts'
@@ -18,13 +25,14 @@ import {
   serviceSetting,
   withActors,
 } from '../../cluster/service-actors.ts'
-import { findState, type RemoteState } from '../../cluster/states.ts'
+import { findState, type RemoteState, serviceOf } from '../../cluster/states.ts'
 import * as option from '../../settings/option.ts'
 import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
 import { type Listing, renderJson, renderListing } from '../../terminal/listing.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { command, noun } from '../options/command.ts'
 import { outputFile } from '../options/output-file.ts'
+import { forceSaveSetting, otherSourceSetting } from '../options/saved-files.ts'
 
 const stateSettings = {
   ...serviceSetting,
@@ -196,6 +204,11 @@ const listing: Listing<string> = {
   columns: [{ title: 'NAME', value: (name) => name }],
 }
 
+/** Empty for a folder. */
+async function serviceWith(state: RemoteState, id: string, reach?: Reach): Promise<string> {
+  return reach ? serviceOf(reach.ask, id, { node: state.nodes[0] ?? '' }) : ''
+}
+
 const save = command({
   name: 'save',
   operands: '<file>',
@@ -213,16 +226,21 @@ const save = command({
   own: {
     ...stateSettings,
     stale: option.flag('without a quorum, save what the most current replica has'),
+    ...forceSaveSetting,
   },
   async run({ options, operands: [file = ''], terminal }) {
     if (file === '-' && terminal.live) throw usage('standard output is a terminal: redirect it')
     const path = file === '-' ? file : outputFile(file)
     const variables = await withState(options, terminal, async (state, reach) => {
+      const service = await serviceWith(state, options.state, reach)
+      if (path !== '-')
+        requireReplaceable(path, options, 'this state', () => isStateFileOf(path, service))
+      const origin = service === '' ? undefined : { service, saved: new Date().toISOString() }
       const choices = { stale: options.stale, note: terminal.note }
       const reader = reach
         ? await stateReader(reach, state, options.state, choices)
         : snapshotReader(state)
-      return saveState(reader, path)
+      return saveState(reader, path, origin)
     })
     const line = `saved ${counted(variables, 'variable')}`
     if (file === '-') terminal.note(line)
@@ -236,20 +254,31 @@ const restore = command({
   operands: '<file>',
   summary: 'Replace all variables with those of a saved file. "-" is standard input.',
   about:
-    'The state must run. It may belong to another cluster or service, and have another number of replicas. ' +
+    'The state must run. It may belong to another cluster, and have another number of replicas. A file of another service needs --other-source. ' +
     'The whole file is checked first. Entities stop until the restore is complete. If it is interrupted, run it again.',
   examples: [
-    ['meseta store restore shop.state --service shop', 'into a new service'],
+    ['meseta store restore shop.state --service shop', 'into an empty state'],
+    ['meseta store restore shop.state --service copy --other-source', 'into another service'],
     ['meseta store restore shop.state --service shop --force', 'back to that moment'],
   ],
   shared: { ...connectionSettings, ...outputSettings },
   own: {
     ...stateSettings,
     force: option.flag('replace a state that has variables'),
+    ...otherSourceSetting,
   },
   run: ({ options, operands: [file = ''], terminal }) =>
     withSavedFile(file, async (saved) => {
-      await withState(options, terminal, (state) => restoreState(state, saved, options.force), true)
+      const { service: source = '', saved: date = '' } = saved.origin ?? {}
+      const origin = originText(source, date)
+      const load = async (state: RemoteState, reach?: Reach) => {
+        const target = await serviceWith(state, options.state, reach)
+        if (areOtherServices(source, target) && !options.other_source)
+          throw otherSource(file === '-' ? 'the input' : file, origin, target)
+        await restoreState(state, saved, options.force)
+      }
+      await withState(options, terminal, load, true)
+      if (source !== '') terminal.note(`the data was ${origin}`)
       const variables = saved.names.size
       if (options.output === 'json') terminal.out(renderJson({ file, variables }))
       else terminal.out(`restored ${counted(variables, 'variable')}\n`)

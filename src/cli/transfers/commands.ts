@@ -3,6 +3,14 @@ import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { WorkTransfer } from '../../../protocol/work/index.ts'
+import {
+  isArchiveOf,
+  isProjectFileOf,
+  originText,
+  otherSource,
+  ownerOf,
+  requireReplaceable,
+} from '../../backup/saved-files.ts'
 import * as storage from '../../backup/storage/index.ts'
 import { titleOf } from '../../backup/storage/index.ts'
 import { CommandError, exitCodes, usage } from '../../base/command-error.ts'
@@ -19,6 +27,7 @@ import type { Terminal } from '../../terminal/terminal.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
 import { clusterCommand } from '../options/cluster-command.ts'
 import { outputFile } from '../options/output-file.ts'
+import { forceSaveSetting, otherSourceSetting } from '../options/saved-files.ts'
 import { partsOfProject } from './project.ts'
 import { ownerWarning, restoreParts } from './restoring.ts'
 import { type Found, instanceSubject, namedStorageSubject, type Subject } from './subjects.ts'
@@ -27,13 +36,17 @@ const REDRAW_MS = 200
 /** Between two lines, where they cannot be redrawn. */
 const LOG_MS = 10_000
 
+interface Target extends Found {
+  readonly source: storage.Source
+}
+
 function saveCommand({ operands, help, find, takesProjects }: Subject) {
   return clusterCommand({
     name: 'save',
     operands,
     ...help.save,
     shared: roleSetting,
-    own: { file: option.text('the file to write', 'FILE') },
+    own: { file: option.text('the file to write', 'FILE'), ...forceSaveSetting },
     async run({ client, options, operands, terminal }) {
       const path = outputFile(pathOf(options.file))
       const saved = (what: string, bytes: number) =>
@@ -41,6 +54,7 @@ function saveCommand({ operands, help, find, takesProjects }: Subject) {
       const project = takesProjects ? await projectIn(client, operands) : undefined
       if (project !== undefined) {
         const { role } = project
+        requireReplaceable(path, options, `the project ${role}`, () => isProjectFileOf(path, role))
         const { parts, omissions } = await partsOfProject(client, project)
         if (parts.length === 0)
           throw usage(`the project ${role} has no data in storage`, omissions.join('\n'))
@@ -55,7 +69,11 @@ function saveCommand({ operands, help, find, takesProjects }: Subject) {
           return [saved(`the project ${role}`, bytes), ...lines, ...omissions]
         })
       }
-      const { instance, omissions = [] } = await find(client, operands, 'save', terminal)
+      const { instance, folders, omissions = [] } = await find(client, operands, 'save', terminal)
+      const subject = { service: instance.name, index: instance.index }
+      requireReplaceable(path, options, titleOf(instance), () =>
+        isArchiveOf(path, subject, folders),
+      )
       return withProgress(terminal, async (progress) => {
         const { transfer, bytes } = await storage.save({ ...instance, progress }, path)
         return [...summary(saved(titleOf(instance), bytes), transfer), ...omissions]
@@ -76,6 +94,7 @@ function restoreCommand({ operands, help, find, takesProjects }: Subject) {
         'the host that gets the data (default: the present one, if it has room)',
         'HOST',
       ),
+      ...otherSourceSetting,
     },
     async run({ client, options, operands, terminal }) {
       const path = pathOf(options.file)
@@ -83,7 +102,7 @@ function restoreCommand({ operands, help, find, takesProjects }: Subject) {
       if (stat === undefined) throw new CommandError('NOT_FOUND', `there is no file ${path}`)
       if (!stat.isFile()) throw usage(`--file: ${path} is not a regular file`)
       const project = takesProjects ? await projectIn(client, operands) : undefined
-      const parts = storage.readProject(path)
+      const parts = storage.readProject(path)?.parts
       if (project !== undefined && parts === undefined)
         throw usage(
           `${options.file} is not the file of a whole project`,
@@ -94,7 +113,7 @@ function restoreCommand({ operands, help, find, takesProjects }: Subject) {
           `${options.file} is the file of a whole project`,
           'Apply the project, and name it in "meseta service restore", as in shop/. For a single part, unpack the file with tar.',
         )
-      const targets: Array<Found & { readonly source: storage.Source }> = []
+      const targets: Target[] = []
       if (project === undefined)
         targets.push({ ...(await find(client, operands, 'restore', terminal)), source: path })
       for (const { name, index, is_named, source } of parts ?? []) {
@@ -110,6 +129,7 @@ function restoreCommand({ operands, help, find, takesProjects }: Subject) {
         const found = await subject.find(client, [full, String(index)], 'restore', terminal)
         targets.push({ ...found, source })
       }
+      if (!options.other_source) for (const each of targets) requireOwnSource(options.file, each)
       const agent = await agentIdFor(client, options.to)
       const reachable = new Set<string>()
       for (const { instance, locations, sharers } of targets) {
@@ -128,13 +148,18 @@ function restoreCommand({ operands, help, find, takesProjects }: Subject) {
         // Nothing changes unless every part is whole, and has a place.
         const steps = []
         for (const { instance, folders, source, locations, sharers } of targets) {
-          const { volumes, user } = await storage.checkArchive(source, progress)
+          const description = await storage.checkArchive(source, progress)
+          const { volumes, user } = description
           const saved = volumes.map(({ folder }) => folder)
           const matched = matchVolumes(saved, folders)
           const whose = instance.isNamed ? 'storage' : 'service'
           const notes = saved
             .filter((folder) => !matched.has(folder))
             .map((folder) => `the ${whose} has no volume ${folder}, so that one was left out`)
+          const owners = new Set(
+            Array.from(matched.keys(), (folder) => ownerOf(description, folder)),
+          )
+          notes.unshift(`the data was ${originText([...owners].join(' and '), description.saved)}`)
           for (const name of instance.isNamed ? sharers : [instance.name]) {
             // A job may mount it too, or a service that the login cannot see.
             const found = await describeService(client, name).catch(() => undefined)
@@ -158,6 +183,18 @@ function restoreCommand({ operands, help, find, takesProjects }: Subject) {
       })
     },
   })
+}
+
+/** A packed directory belongs to no service, so it fits any. */
+function requireOwnSource(file: string, { instance, folders, source }: Target): void {
+  const description = storage.describeArchive(source)
+  if (description.service === '') return
+  const saved = description.volumes.map(({ folder }) => folder)
+  for (const [from, to] of matchVolumes(saved, folders)) {
+    const owner = ownerOf(description, from)
+    const target = ownerOf({ service: instance.name, index: instance.index }, to)
+    if (owner !== target) throw otherSource(file, originText(owner, description.saved), target)
+  }
 }
 
 /** Undefined if the operands name an instance. */

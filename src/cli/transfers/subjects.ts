@@ -3,7 +3,7 @@
 import { GetStorage } from '../../../protocol/work/index.ts'
 import { qualifyName, shortName } from '../../../protocol/work/names.ts'
 import type { Instance } from '../../backup/storage/index.ts'
-import { usage } from '../../base/command-error.ts'
+import { type CommandError, usage } from '../../base/command-error.ts'
 import type { ClusterClient } from '../../cluster/connection.ts'
 import { callScheduler, describeService } from '../../submit/client.ts'
 import { exactWorkload, resolveWorkload } from '../../submit/names.ts'
@@ -47,7 +47,8 @@ export interface Subject {
   ): Promise<Found>
 }
 
-const ARCHIVE = 'The file is a tar archive. It replaces an existing one only when it is complete.'
+const ARCHIVE =
+  'The file is a tar archive. Without --force, it replaces only an earlier save of the same data, and only when it is complete.'
 const MOVING =
   'It takes along all that must be on the same host. The former volumes are deleted when the new ones are verified. Ctrl-C cancels the move. If the command ends in another way, the move goes on.'
 
@@ -57,7 +58,7 @@ export const instanceSubject: Subject = {
   help: {
     save: {
       summary: "Save the storage of a service's instance, or of a whole project, to a file.",
-      about: `It copies the data while the instance runs, and stops the instance only to copy the last changes. That includes its named storage, and all that mounts it. ${ARCHIVE}`,
+      about: `It copies the data while the instance runs, and stops the instance only to copy the last changes. That includes its named storage, and all that mounts it. It also saves the data that a removed service has left. ${ARCHIVE}`,
       examples: [
         ['meseta service save db --file db.tar', 'all volumes of its only instance'],
         ['meseta service save shop/ --file shop.tar', 'all storage of the project shop'],
@@ -68,13 +69,14 @@ export const instanceSubject: Subject = {
       summary:
         "Replace the storage of a service's instance, or of a whole project, with a saved one.",
       about:
-        'The file may come from another service or cluster. The instance keeps running until the new data is complete and verified. If its host is lost, it gets new volumes on another one.',
+        'The file may come from another cluster. A file of another service, instance or project needs --other-source. The instance keeps running until the new data is complete and verified. If its host is lost, it gets new volumes on another one.',
       examples: [
         [
           'meseta service restore db --file db.tar --yes',
           'on its host, or another if that is lost',
         ],
         ['meseta service restore db --file db.tar --to host4 --yes', 'on this host'],
+        ['meseta service restore copy --file db.tar --other-source --yes', 'into another service'],
         ['meseta service restore shop/ --file shop.tar --yes', 'a project that you have applied'],
       ],
     },
@@ -101,6 +103,8 @@ export const instanceSubject: Subject = {
   async find(client, [given = '', text], verb, terminal) {
     if (text !== undefined && !/^\d{1,4}$/.test(text))
       throw usage(`the index must be a number, not ${text}`)
+    const removed = verb === 'save' ? await findRemoved(client, given, text) : undefined
+    if (removed !== undefined) return removed
     // Except for a save, --yes confirms the change of the data, and must not confirm a prefix too.
     const name = await (verb === 'save'
       ? resolveWorkload(client, 'service', given, { yes: false, terminal, strict: true })
@@ -116,11 +120,7 @@ export const instanceSubject: Subject = {
     const { homes } = (await callScheduler(client, GetStorage, { get_storage: { name } }))
       .get_storage
     const isAmbiguous = service.count > 1 || (service.count === 0 && homes.length > 1)
-    if (text === undefined && isAmbiguous && own.length > 0 && !movesGroup)
-      throw usage(
-        `${name} has several instances, so give the index of one`,
-        `"meseta service storage ${name}" lists them.`,
-      )
+    if (text === undefined && isAmbiguous && own.length > 0 && !movesGroup) throw indexNeeded(name)
     const index = Number(text ?? (service.count === 0 ? homes[0]?.index : 0) ?? 0)
     const all = named.length > 0 ? (await readNamedStorage(client)).all : []
     const mounted = all.filter(
@@ -138,6 +138,30 @@ export const instanceSubject: Subject = {
       omissions,
     }
   },
+}
+
+/** The data that a removed service has left. Undefined if no such service has this very name. */
+async function findRemoved(
+  client: ClusterClient,
+  given: string,
+  indexText: string | undefined,
+): Promise<Found | undefined> {
+  const { retained, fullName } = await readNamedStorage(client)
+  const all = retained.filter(({ service }) => service === fullName(given))
+  if (indexText === undefined && all.length > 1) throw indexNeeded(given)
+  const found = all.find(({ index }) => index === Number(indexText ?? index))
+  if (found === undefined) return undefined
+  // Without a role, the name would get the login's role.
+  const name = found.service === given ? given : qualifyName(found.service, '*')
+  const instance = { client, name, index: found.index }
+  return { instance, locations: [], folders: Object.keys(found.volumes), sharers: [] }
+}
+
+function indexNeeded(name: string): CommandError {
+  return usage(
+    `${name} has several instances, so give the index of one`,
+    `"meseta service storage ${name}" lists them.`,
+  )
 }
 
 /** Only storage can be saved. The tasks of a document may also write to paths of their host. */
@@ -164,7 +188,7 @@ export const namedStorageSubject: Subject = {
     restore: {
       summary: 'Replace the data of named storage with saved data.',
       about:
-        'Its tasks keep running until the new data is complete and verified. If its host is lost, it gets a new volume on another one.',
+        'A file of other storage needs --other-source. The tasks keep running until the new data is complete and verified. If its host is lost, it gets a new volume on another one.',
       examples: [
         [
           'meseta storage restore shop/media --file media.tar --yes',

@@ -5,16 +5,19 @@ import { resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { withArchive } from '../../../backup/archive.ts'
 import type { SavedData } from '../../../backup/data/part.ts'
+import { partsNamed } from '../../../backup/data/selection.ts'
 import { documentIn, sentFilesIn, servicesIn } from '../../../backup/documents.ts'
 import {
   extractToFile,
   extractToStream,
   findData,
+  isEarlierExtract,
   unknownService,
   writeFile,
 } from '../../../backup/extract.ts'
 import { type Backup, isBackup } from '../../../backup/file.ts'
-import { withBackup } from '../../../backup/index.ts'
+import { isData, withBackup } from '../../../backup/index.ts'
+import { requireReplaceable } from '../../../backup/saved-files.ts'
 import { CommandError, usage } from '../../../base/command-error.ts'
 import { untilStopped } from '../../../base/signals.ts'
 import * as option from '../../../settings/option.ts'
@@ -47,9 +50,10 @@ export const extract = command({
   ],
   own: {
     ...passphraseSetting,
-    file: option.text('the file to write or replace; "-" is standard output', 'FILE', {
+    file: option.text('the file to write; "-" is standard output', 'FILE', {
       default: '-',
     }),
+    force: option.flag('overwrite a file that is not an earlier save of the same storage or state'),
     document: option.flag(
       'write the document of the service, with its module and files, instead of its data',
     ),
@@ -72,14 +76,19 @@ export const extract = command({
       if (options.document) {
         const text = documentText(backup, service)
         if (path === undefined) return terminal.out(text)
+        refuseOverwriting(path, options)
         return write('the document', (signal) => writeFile(path, [Buffer.from(text)], signal))
       }
       const data = findData(backup, service, index)
       if (path === undefined && terminal.live)
         throw usage('standard output is a terminal', 'Redirect it, or add --file FILE.')
       return write(forms[data.source], async (signal) => {
-        const extraction = { data, descriptor, signal }
-        if (path !== undefined) return extractToFile(extraction, path)
+        const extraction = { data, saved: backup.saved, descriptor, signal }
+        if (path !== undefined) {
+          if (data.source === 'dump') refuseOverwriting(path, options)
+          else requireReplaceable(path, options, service, () => isEarlierExtract(path, extraction))
+          return extractToFile(extraction, path)
+        }
         await pipeline(extractToStream(extraction), process.stdout, { end: false, signal }).catch(
           (error) => Promise.reject(signal.aborted ? signal.reason : error),
         )
@@ -104,8 +113,22 @@ async function targetOf(file: string): Promise<string> {
   throw new CommandError('CONFLICT', `${file} is a backup`, 'Give --file the name of a new file.')
 }
 
+/** Nothing tells an earlier dump or document from a file that the user has written. */
+function refuseOverwriting(path: string, { force }: { readonly force: boolean }): void {
+  if (force || !statSync(path, { throwIfNoEntry: false })?.size) return
+  const next = 'Choose another file, or overwrite it with --force.'
+  throw new CommandError('CONFLICT', `${path} exists`, next)
+}
+
 function documentText(backup: Backup, service: string): string {
   const document = documentIn(backup, service)
+  const parts = partsNamed(backup.parts.filter(isData), service)
+  if (document === undefined && parts.some(({ content }) => (content as SavedData).removed))
+    throw new CommandError(
+      'NOT_FOUND',
+      `${service} was removed before the backup, which has only its files`,
+      'Try an older backup.',
+    )
   if (document === undefined) throw unknownService(service, servicesIn(backup))
   const documents = new Map([[service, document as unknown as Document]])
   const files = sentFilesIn(backup, service, document)

@@ -1,0 +1,89 @@
+/** Tells whose data a saved file has, so that a mistyped name replaces neither a file nor data. */
+import * as fs from 'node:fs'
+import { qualifyName, roleOfName } from '../../protocol/work/names.ts'
+import { CommandError } from '../base/command-error.ts'
+import { timestampWithZone } from '../terminal/times.ts'
+import { storageOfSubject } from './data/part.ts'
+import { originOfState } from './state-file.ts'
+import type { Description } from './storage/description.ts'
+import { readProject } from './storage/project.ts'
+import { describeArchive } from './storage/reading.ts'
+
+/** A full name, and the index of an instance. The name is empty for a packed directory. */
+type Subject = Pick<Description, 'service' | 'index'>
+
+/**
+ * Lets a save replace only an empty file, or an earlier save of the same data.
+ * @param isEarlierSave may throw a CommandError for a file of another kind
+ * @throws CommandError CONFLICT
+ */
+export function requireReplaceable(
+  path: string,
+  { force }: { readonly force: boolean },
+  what: string,
+  isEarlierSave: (path: string) => boolean,
+): void {
+  if (force || !fs.statSync(path, { throwIfNoEntry: false })?.size) return
+  try {
+    if (isEarlierSave(path)) return
+  } catch (error) {
+    const isUnreadable = (error as NodeJS.ErrnoException).syscall !== undefined
+    if (!(error instanceof CommandError || isUnreadable)) throw error
+  }
+  throw new CommandError(
+    'CONFLICT',
+    `${path} exists, and is not an earlier save of ${what}`,
+    'Choose another file, or overwrite it with --force.',
+  )
+}
+
+/** @param folders the volumes of the subject */
+export function isArchiveOf(path: string, subject: Subject, folders: readonly string[]): boolean {
+  const description = describeArchive(path)
+  const owners = folders.map((folder) => ownerOf(subject, folder))
+  return description.volumes.every(({ folder }) => owners.includes(ownerOf(description, folder)))
+}
+
+export function isProjectFileOf(path: string, role: string): boolean {
+  return readProject(path)?.project === role
+}
+
+/** @param service empty for a folder. Like a file that names no service, it fits any. */
+export function isStateFileOf(path: string, service: string): boolean {
+  const descriptor = fs.openSync(path, 'r')
+  try {
+    return !areOtherServices(originOfState(descriptor, path)?.service ?? '', service)
+  } finally {
+    fs.closeSync(descriptor)
+  }
+}
+
+export function areOtherServices(saved: string, target: string): boolean {
+  return saved !== '' && target !== '' && saved !== target
+}
+
+/**
+ * Whose data a volume is, as in `instance 0 of shop/db`. Named storage is the same storage, whichever
+ * service it was saved with.
+ */
+export function ownerOf({ service, index }: Subject, folder: string): string {
+  if (service === '') return 'a packed directory'
+  const name = (storageOfSubject(service) ?? service).replace(/^\*\//, '')
+  const storage = storageOfSubject(folder)
+  if (storage === undefined) return `instance ${index} of ${name}`
+  return `the storage ${qualifyName(storage, roleOfName(name))}`
+}
+
+/** @param saved ISO 8601 */
+export function originText(source: string, saved: string): string {
+  const ms = Date.parse(saved)
+  return `saved from ${source}${Number.isNaN(ms) ? '' : ` on ${timestampWithZone(ms)}`}`
+}
+
+export function otherSource(file: string, origin: string, target: string): CommandError {
+  return new CommandError(
+    'CONFLICT',
+    `${file} was ${origin}, and not from ${target}`,
+    'Nothing has changed. To restore it there anyway, add --other-source.',
+  )
+}
