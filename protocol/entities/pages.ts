@@ -100,6 +100,8 @@ export const GivenUpRow = Type.Object({
   ...Stuck.properties,
   /** The name of the message. */
   event: Type.Optional(Type.String()),
+  /** The number of equal messages that the row stands for. Absent: 1. */
+  count: Type.Optional(Count),
   /** The row stands for this many further messages to its entity, which were only counted. */
   unread: Type.Optional(Count),
 })

@@ -1,6 +1,7 @@
 /** Sends calls: the same as operators do, with the gateway's answer to a refusal. */
 import { inPageWords } from './denials.ts'
 import { fetchSignedIn } from './session.ts'
+import type { FileRow } from './view-models/index.ts'
 
 export class Refused extends Error {
   readonly code: string
@@ -74,6 +75,30 @@ export async function read<T>(
   return (await response.json()) as T
 }
 
+/** The agent that holds a sandbox. */
+export interface FileHost {
+  readonly agent: string
+  readonly host: string
+}
+
+/** Names the host if its agent does not answer. The gateway's own words are about the brokers. */
+function explainSilence(host: string): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof Refused) || !['NO_RESPONDERS', 'TIMEOUT'].includes(error.code))
+      throw error
+    throw new Refused(`${host} does not answer, so its files cannot be read.`, '', error.code)
+  }
+}
+
+/** Lists a folder of a sandbox. Rejects with Refused. */
+export function listFiles(
+  { agent, host }: FileHost,
+  path: string,
+  signal: AbortSignal,
+): Promise<FileRow[]> {
+  return read<FileRow[]>('files', { agent, path }, signal).catch(explainSilence(host))
+}
+
 export interface Piece {
   readonly data: Uint8Array
   readonly offset: number
@@ -87,13 +112,13 @@ export interface Piece {
  * Reads bytes of a file in a sandbox. A negative offset counts from the end. Rejects with Refused.
  */
 export async function readPiece(
-  agent: string,
+  { agent, host }: FileHost,
   path: string,
   offset: number,
   length: number,
 ): Promise<Piece> {
   const query = { agent, path, offset: String(offset), length: String(length) }
-  const response = await checked(address('file', query))
+  const response = await checked(address('file', query)).catch(explainSilence(host))
   const number = (name: string) => Number(response.headers.get(name) ?? 0)
   const data = new Uint8Array(await response.arrayBuffer())
   const download = response.headers.get('meseta-download') ?? ''

@@ -189,14 +189,13 @@ function ClusterHealth({ frame }: { frame: Frame }) {
       </a>
     ))
   for (const { state, count: services, first } of troubled) {
+    const isStuck = state === 'stuck'
+    const one = href(isStuck ? 'entities' : 'services', first)
+    const many = isStuck ? '#/' : '#/services'
     troubles.push(
-      <a
-        key={state}
-        class="state fail"
-        href={services === 1 ? href('services', first) : '#/services'}
-      >
-        <MarkOf state={state} />
-        {plural(services, 'service')} {state}
+      <a key={state} class="state fail" href={services === 1 ? one : many}>
+        <MarkOf state="failing" />
+        {plural(services, 'service')} {isStuck ? 'with stuck entities' : state}
       </a>,
     )
   }

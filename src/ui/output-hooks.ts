@@ -1,6 +1,6 @@
 /** Keeps the excerpt of a file, and the search in it, up to date while a page shows them. */
 import { useMemo, useRef, useState } from 'hono/jsx/dom'
-import { Refused, readPiece } from './calls.ts'
+import { type FileHost, Refused, readPiece } from './calls.ts'
 import { useEffect } from './effect.ts'
 import { problemText } from './live.ts'
 import { type Found, joinFound, OutputReader, searchBack } from './output-reader.ts'
@@ -12,6 +12,8 @@ const typingMs = 150
 
 interface Watched {
   readonly reader: OutputReader
+  /** The first answer has not arrived, so nothing is known about the file. */
+  readonly isLoading: boolean
   readonly problem: string
   /** Draws the page again after a move of the reader. Resolves with whether it has succeeded. */
   readonly show: (move: Promise<void>) => Promise<boolean>
@@ -19,26 +21,28 @@ interface Watched {
 
 /** Reads a file again and again, until its task has ended. */
 export function useOutput(
-  { agent, over }: TaskFiles,
+  task: TaskFiles,
   path: string,
   isFollowing: boolean,
   tailBytes?: number,
 ): Watched {
+  const { agent, over } = task
   const reader = useMemo(
-    () => new OutputReader((offset, length) => readPiece(agent, path, offset, length), tailBytes),
+    () => new OutputReader((offset, length) => readPiece(task, path, offset, length), tailBytes),
     [agent, path],
   )
-  const [{ problem }, setOutcome] = useState({ problem: '' })
+  const [outcome, setOutcome] = useState<{ reader: OutputReader; problem: string }>()
   const show = async (move: Promise<void>) => {
     try {
       await move
-      setOutcome({ problem: '' })
+      setOutcome({ reader, problem: '' })
       return true
     } catch (error) {
       const isMissing = error instanceof Refused && error.code === 'NOT_FOUND'
       // The output of a task appears only when it starts.
       const isExpected = isMissing && !over && /\/std(out|err)$/.test(path)
-      setOutcome({ problem: isExpected ? '' : isMissing ? error.message : problemText(error) })
+      const problem = isExpected ? '' : isMissing ? error.message : problemText(error)
+      setOutcome({ reader, problem })
       return false
     }
   }
@@ -59,7 +63,8 @@ export function useOutput(
       clearTimeout(timer)
     }
   }, [reader, isFollowing, over])
-  return { reader, problem, show }
+  const isLoading = outcome?.reader !== reader
+  return { reader, isLoading, problem: isLoading ? '' : outcome.problem, show }
 }
 
 export interface Search {
@@ -72,7 +77,7 @@ export interface Search {
 }
 
 /** Searches a file from its end, and then whatever is appended to it. */
-export function useSearch(agent: string, path: string, text: string, size: number): Search {
+export function useSearch(on: FileHost, path: string, text: string, size: number): Search {
   const [state, setState] = useState<Omit<Search, 'goOn'> & { text?: string }>({ isBusy: false })
   const ended = useRef(new AbortController())
   const { found, isBusy, problem }: Omit<Search, 'goOn'> =
@@ -81,7 +86,7 @@ export function useSearch(agent: string, path: string, text: string, size: numbe
     const { signal } = ended.current
     const read = (offset: number, length: number) => {
       signal.throwIfAborted()
-      return readPiece(agent, path, offset, length)
+      return readPiece(on, path, offset, length)
     }
     setState({ text, found, isBusy: true })
     const outcome = await searchBack(read, text, part).then(

@@ -14,14 +14,16 @@ import { headOf, messagesAt } from './stored-messages.ts'
 
 const NAMES_MAX = 50_000
 const RECEIVERS_MAX = 300
-const VALUES_MAX = 300
+/** Enough for one row of each receiver. */
+const ROWS_MAX = RECEIVERS_MAX
+const VALUES_MAX = 2_000
 const VALUES_BYTES_MAX = 4 * mebibyte
 /** The most characters of a reason, or of the name of a message. */
 const TEXT_LENGTH_MAX = 400
 
 /**
- * Returns a row for each message that was read, and for each receiver a row with the number of its
- * other messages. `more` says that some messages were not even counted.
+ * Returns a row for each group of equal messages that were read, and for each receiver a row with
+ * the number of its other messages. `more` says that some messages were not even counted.
  */
 export async function givenUpRows(
   state: StateAccess,
@@ -32,21 +34,27 @@ export async function givenUpRows(
   const byReceiver = Map.groupBy(names, (name) => nameOf(parseGivenUp(name).to))
   const all = to === undefined ? [...byReceiver.values()] : [byReceiver.get(nameOf(to)) ?? []]
   const lists = all.slice(0, RECEIVERS_MAX)
-  const read = new Set(namesToRead(lists))
-  const rows: GivenUpRow[] = []
-  for await (const page of messagesAt(state, [...read]))
-    for (const { variable, event, reason = 'its value is lost' } of page) {
+  const described = new Set<string>()
+  const equal = new Map<string, GivenUpRow & { count: number }>()
+  for await (const page of messagesAt(state, [...namesToRead(lists)]))
+    for (const { variable, to, event, reason = 'its value is lost' } of page) {
       const { type, from } = headOf(event)
-      const texts = {
+      const content = defined({
         reason: reason.slice(0, TEXT_LENGTH_MAX),
         event: type?.slice(0, TEXT_LENGTH_MAX),
-      }
-      rows.push(defined({ ...rowOf(variable.name), ...texts, from }))
+        from,
+      })
+      const key = JSON.stringify([to, content])
+      if (!equal.has(key) && equal.size >= ROWS_MAX) continue
+      const row = equal.get(key) ?? { ...rowOf(variable.name), ...content, count: 0 }
+      equal.set(key, { ...row, count: row.count + 1 })
+      described.add(variable.name)
     }
+  const rows: GivenUpRow[] = [...equal.values()]
   for (const list of lists) {
-    const unread = list.filter((name) => !read.has(name))
+    const unread = list.filter((name) => !described.has(name))
     if (unread[0] === undefined) continue
-    const reason = 'further messages. For their reasons, run "meseta entity stuck".'
+    const reason = 'further messages, which were only counted'
     rows.push({ ...rowOf(unread[0]), reason, unread: unread.length })
   }
   return { stuck: rows, more: names.length > NAMES_MAX || all.length > lists.length }

@@ -20,7 +20,11 @@ export function nodeNames(cluster: Cluster, name: string): Promise<string[]> {
   const at = cluster.clock.monotonic()
   const known = answers.get(cluster)
   if (known !== undefined && at - known.at < keptMs) return known.names
-  const names = discover(cluster, name)
+  const names = discover(cluster, name).then((found) => {
+    // Nodes under load may all answer too late, so the next page asks again.
+    if (found.length === 0) answers.delete(cluster)
+    return found
+  })
   answers.set(cluster, { at, names })
   return names
 }

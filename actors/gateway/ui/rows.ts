@@ -106,16 +106,17 @@ export function agentRow(agent: AgentState, { tasks }: Pick<Contents, 'tasks'>):
   const { agent_info, version, registered_time, drain_info, estimated_drain_start_time } = agent
   const id = agent_info.id?.value ?? ''
   const { total, allocated, offered } = agentSums(agent)
+  const condition = conditionOf(agent)
   const began = msOf(estimated_drain_start_time)
   const grace = msOf(drain_info?.config.max_grace_period)
   return defined({
     id,
     host: agent_info.hostname,
-    condition: conditionOf(agent),
+    condition,
     tasks: activeOf(tasks.countsOfAgent(id)),
     amounts: amountsOf(total, allocated, offered),
     version: version || undefined,
-    since: msOf(registered_time),
+    since: condition === 'disconnected' ? undefined : msOf(registered_time),
     zone: agent_info.domain?.fault_domain?.zone.name,
     until: began !== undefined && grace !== undefined ? began + grace : undefined,
   })

@@ -5,21 +5,25 @@ import { Tabs } from '../links.tsx'
 import { hrefWith, type PageLocation } from '../location.ts'
 import { may } from '../permissions.ts'
 import { type Column, Filter, Table, TableFooter } from '../table.tsx'
-import type { ActorRow, ActorsView, LinesView } from '../view-models/index.ts'
+import type { ActorRow, ActorsView, LinesView, NodeChoice } from '../view-models/index.ts'
 
 const columns: readonly Column<ActorRow>[] = [
   {
     title: 'Actor',
     look: 'cell',
-    cell: ({ id, depth }) => (
+    cell: ({ id, label, depth }) => (
       <span class="tree" style={{ '--depth': String(depth) }}>
-        {id}
+        {id} <span class="phone-only muted">{label}</span>
       </span>
     ),
   },
   { title: 'Kind', look: 'minor muted', cell: ({ label }) => label },
   { title: 'State', look: 'cell right end', cell: ({ state }) => state },
-  { title: 'Mailbox', look: 'number', cell: ({ mailbox }) => <Count value={mailbox} /> },
+  {
+    title: 'Mailbox',
+    look: 'number cell line half',
+    cell: ({ mailbox }) => <Count value={mailbox} />,
+  },
   {
     title: 'Busy',
     look: 'cell below',
@@ -27,6 +31,7 @@ const columns: readonly Column<ActorRow>[] = [
       <span class="usage">
         <Bar allocated={busy} total={1} />
         <span>{Math.round(100 * busy)} %</span>
+        <span class="phone-only">busy</span>
       </span>
     ),
   },
@@ -37,7 +42,7 @@ const columns: readonly Column<ActorRow>[] = [
   },
   {
     title: 'Restarts',
-    look: 'number cell line',
+    look: 'number cell line half end',
     cell: ({ restarts }) => <Count value={restarts} />,
   },
   {
@@ -101,26 +106,32 @@ export function NodeTools({ view, location, label }: NodeToolsProps) {
       />
       <div class="tools">
         <Filter location={location} label={label} />
-        <label class="small">
-          Node{' '}
-          <select
-            class="field"
-            value={view.node}
-            onChange={(event) => {
-              window.location.hash = hrefWith(location, { node: valueIn(event) })
-            }}
-          >
-            {view.nodes.map((name) => (
-              <option key={name} value={name}>
-                {name}
-              </option>
-            ))}
-            {view.hasMoreNodes && (
-              <option disabled>For other nodes, put node=NAME in the address</option>
-            )}
-          </select>
-        </label>
+        <NodeMenu choice={view} location={location} />
       </div>
     </>
+  )
+}
+
+export function NodeMenu({ choice, location }: { choice: NodeChoice; location: PageLocation }) {
+  return (
+    <label class="small">
+      Node{' '}
+      <select
+        class="field"
+        value={choice.node}
+        onChange={(event) => {
+          window.location.hash = hrefWith(location, { node: valueIn(event) })
+        }}
+      >
+        {choice.nodes.map((name) => (
+          <option key={name} value={name}>
+            {name}
+          </option>
+        ))}
+        {choice.hasMoreNodes && (
+          <option disabled>For other nodes, put node=NAME in the address</option>
+        )}
+      </select>
+    </label>
   )
 }

@@ -103,6 +103,7 @@ export function AgentPage({ view }: { view: AgentView }) {
               ['Address', view.address],
               ['Version', view.version],
               ['Up for', view.since !== undefined && <Age since={view.since} />],
+              ['Unreachable for', view.lostAt !== undefined && <Age since={view.lostAt} />],
               ['Registered', view.registered !== undefined && <Time at={view.registered} />],
             ]}
           />

@@ -33,7 +33,10 @@ export function EntityWaits({ view }: { view: EntityView }) {
     JSON.stringify([to, event, kind, reason]),
   )
   const { shown, more } = useFirst([...equal], SENT_SHOWN)
-  if (promises.length + sent.length + gaps.length === 0) return null
+  if (promises.length + sent.length === 0) {
+    if (gaps.length === 0 || !view.found.exists) return null
+    return <p class="foot">No waiting message from it was found, but {gaps.join(', and ')}.</p>
+  }
   return (
     <section class="waits" aria-label="Waits for">
       <h2>Waits for</h2>
@@ -42,7 +45,7 @@ export function EntityWaits({ view }: { view: EntityView }) {
           <Awaited key={`promise ${index}`} promise={promise} />
         ))}
         {shown.map(([key, messages]) => (
-          <Sent key={key} service={view.service} messages={messages} />
+          <Sent key={key} service={view.service} messages={messages} isCut={gaps.length > 0} />
         ))}
       </ul>
       {(more || gaps.length > 0) && (
@@ -55,13 +58,24 @@ export function EntityWaits({ view }: { view: EntityView }) {
   )
 }
 
+interface SentProps {
+  readonly service: string
+  readonly messages: readonly SentMessage[]
+  /** The search may have missed some. */
+  readonly isCut: boolean
+}
+
 /** Equal messages to one receiver. The times are those of the first. */
-function Sent({ service, messages }: { service: string; messages: readonly SentMessage[] }) {
+function Sent({ service, messages, isCut }: SentProps) {
   const { to, event, kind, reason, since_ms, failures = 0, next_ms } = messages[0]!
   const words =
     messages.length === 1
       ? { subject: 'The message', has: 'has', is: 'is' }
-      : { subject: `${count(messages.length)} messages`, has: 'have', is: 'are' }
+      : {
+          subject: `${isCut ? 'At least ' : ''}${count(messages.length)} messages`,
+          has: 'have',
+          is: 'are',
+        }
   return (
     <li>
       <p>

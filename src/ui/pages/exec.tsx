@@ -16,13 +16,16 @@ function terminalOf({ value }: Container): Terminal {
   return terminal
 }
 
-export function Exec({ task: { agent, id, container, over } }: { task: TaskView }) {
+export function Exec({ task: { agent, id, host, state, container, over } }: { task: TaskView }) {
   // The terminal stays after its task has ended.
   const known = useRef(container)
   known.current = container ?? known.current
   if (known.current !== undefined) {
     return <Opened agent={agent} id={id} container={known.current} over={container === undefined} />
   }
+  if (state === 'TASK_UNREACHABLE')
+    return <EmptyState>{host} is unreachable. A shell opens here when it is back.</EmptyState>
+  if (state === 'TASK_KILLING') return <EmptyState>The task is being killed.</EmptyState>
   return (
     <EmptyState>
       {over

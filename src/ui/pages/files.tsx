@@ -1,5 +1,5 @@
 /** The sandbox of a task. */
-import { read } from '../calls.ts'
+import { listFiles } from '../calls.ts'
 import { EmptyState } from '../components.tsx'
 import { bytes, plural } from '../format.ts'
 import { usePolled } from '../live.ts'
@@ -11,7 +11,7 @@ import type { FileRow, TaskFiles } from '../view-models/index.ts'
 export function Files({ task, location }: { task: TaskFiles; location: PageLocation }) {
   const path = location.query.get('path') ?? task.sandbox
   const { value: files, problem } = usePolled(`${task.agent} ${path}`, (signal) =>
-    read<FileRow[]>('files', { agent: task.agent, path }, signal),
+    listFiles(task, path, signal),
   )
   const columns: readonly Column<FileRow>[] = [
     {

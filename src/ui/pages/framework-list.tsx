@@ -1,6 +1,7 @@
 import { Count, PageHeader, type PageProps, Share } from '../components.tsx'
 import { count } from '../format.ts'
-import { href } from '../location.ts'
+import { linkTo } from '../links.tsx'
+import { href, hrefWith } from '../location.ts'
 import { Icon, State } from '../marks.tsx'
 import { type Column, Filter, Table, TableFooter } from '../table.tsx'
 import { Age, Time } from '../times.tsx'
@@ -78,6 +79,12 @@ export function FrameworksPage({ view, location }: PageProps<FrameworksView>) {
       </PageHeader>
       <div class="tools">
         <Filter location={location} label="Name or id" />
+        {location.query.has('refused') && (
+          <span class="small muted">
+            Only those with an operation refused in the last hour.{' '}
+            {linkTo(hrefWith(location, { refused: '' }), 'Show all')}
+          </span>
+        )}
       </div>
       {rows.length > 0 && (
         <Table label="Frameworks" columns={columns} rows={rows} keyOf={({ id }) => id} />

@@ -6,7 +6,7 @@ import type { PageProps } from '../components.tsx'
 import { inPageWords } from '../denials.ts'
 import { useEffect } from '../effect.ts'
 import type { View } from '../view-models/index.ts'
-import { ActorsPage } from './actors.tsx'
+import { ActorsPage, NodeMenu } from './actors.tsx'
 import { AgentPage } from './agent.tsx'
 import { AgentsPage } from './agent-list.tsx'
 import { MapPage } from './agent-map.tsx'
@@ -62,10 +62,15 @@ const pages: { readonly [Shown in View as Shown['page']]: Draw<Shown> } = {
   lines: LinesPage,
   events: EventsPage,
   metrics: MetricsPage,
-  missing: ({ view }) => (
+  missing: ({ view, location }) => (
     <div class="empty">
       <h1 tabIndex={-1}>{view.title}</h1>
       <p class="muted">{inPageWords(view.text)}</p>
+      {view.choice && (
+        <p class="section">
+          <NodeMenu choice={view.choice} location={location} />
+        </p>
+      )}
     </div>
   ),
 }

@@ -41,21 +41,24 @@ function FileOutput({ task, file, children }: FileOutputProps) {
   const [hit, setHit] = useState<number>()
   /** The line to scroll to. A new object scrolls again. */
   const [target, setTarget] = useState<{ offset: number }>()
+  const [isMoving, setMoving] = useState(false)
   /** The size of the file when the page last followed it. */
   const seen = useRef(0)
   const box = useRef<HTMLDivElement>(null)
-  const { reader, problem, show } = useOutput(task, path, follow)
+  const { reader, isLoading, problem, show } = useOutput(task, path, follow)
   const { excerpt, lines } = reader
   const size = excerpt?.size ?? 0
   const from = excerpt?.offset ?? 0
   const to = excerpt ? endOf(excerpt) : 0
-  const search = useSearch(task.agent, path, find, size)
+  const search = useSearch(task, path, find, size)
   const indexOf = (offset: number) => lines.findLastIndex((line) => line.offset <= offset)
   if (follow) seen.current = size
 
   const move = async (moving: Promise<void>, offset: number) => {
     setFollow(false)
+    setMoving(true)
     if (await show(moving)) setTarget({ offset })
+    setMoving(false)
   }
   const goToHit = (offset: number) => {
     setHit(offset)
@@ -91,6 +94,8 @@ function FileOutput({ task, file, children }: FileOutputProps) {
             setHit(undefined)
           }}
           search={search}
+          isWaiting={isLoading || isMoving}
+          hasFailed={Boolean(problem || search.problem)}
           hit={hit}
           goToHit={goToHit}
         />
@@ -138,9 +143,7 @@ function FileOutput({ task, file, children }: FileOutputProps) {
               </button>
             </p>
           )}
-          {!problem && lines.length === 0 && (excerpt || !task.over) && (
-            <p class="muted">{task.over ? 'There is no output.' : 'Nothing yet.'}</p>
-          )}
+          {!problem && lines.length === 0 && <p class="muted">{withoutLines(task, isLoading)}</p>}
         </div>
         {!follow && (to < size || fresh > 0) && (
           <button type="button" class="button more" onClick={() => setFollow(true)}>
@@ -167,6 +170,11 @@ function FileOutput({ task, file, children }: FileOutputProps) {
   )
 }
 
+function withoutLines({ over }: TaskFiles, isLoading: boolean): string {
+  if (isLoading) return 'Loading …'
+  return over ? 'There is no output.' : 'Nothing yet.'
+}
+
 /** Scrolls only the box, unlike `scrollIntoView`. */
 function center(line: Element, box: HTMLElement): void {
   const mark = line.querySelector('mark.current')
@@ -180,11 +188,14 @@ interface FinderProps {
   readonly text: string
   readonly change: (text: string) => void
   readonly search: Search
+  /** The lines to show have not arrived. */
+  readonly isWaiting: boolean
+  readonly hasFailed: boolean
   readonly hit: number | undefined
   readonly goToHit: (offset: number) => void
 }
 
-function Finder({ text, change, search, hit, goToHit }: FinderProps) {
+function Finder({ text, change, search, isWaiting, hasFailed, hit, goToHit }: FinderProps) {
   const { found, isBusy, goOn } = search
   const hits = found?.hits ?? []
   const index = hit === undefined ? -1 : hits.indexOf(hit)
@@ -193,6 +204,12 @@ function Finder({ text, change, search, hit, goToHit }: FinderProps) {
     if (next !== undefined) goToHit(next)
   }
   const isPartial = found !== undefined && found.from > 0
+  const status = () => {
+    if (text === '' || hasFailed) return ''
+    if (found === undefined || isWaiting || (isBusy && hits.length === 0)) return 'searching …'
+    const result = hits.length === 0 ? 'not found' : `${count(index + 1)} of ${count(hits.length)}`
+    return isPartial ? `${result} in the last ${bytes(found.to - found.from)}` : result
+  }
   return (
     <>
       <Field
@@ -204,10 +221,7 @@ function Finder({ text, change, search, hit, goToHit }: FinderProps) {
         onKeyDown={({ key, shiftKey }) => key === 'Enter' && step(shiftKey ? 1 : -1)}
       />
       <span class="small muted" role="status">
-        {found === undefined && isBusy && 'searching …'}
-        {found &&
-          (hits.length === 0 ? 'not found' : `${count(index + 1)} of ${count(hits.length)}`)}
-        {isPartial && ` in the last ${bytes(found.to - found.from)}`}
+        {status()}
       </span>
       {isPartial && (
         <button type="button" class="button small" disabled={isBusy} onClick={goOn}>
@@ -305,7 +319,8 @@ const summaryLines = 8
 export function LastLines({ task, whole }: { task: TaskFiles; whole: string }) {
   const failed = task.over && task.state !== 'TASK_FINISHED'
   const file = failed ? 'stderr' : 'stdout'
-  const { reader, problem } = useOutput(task, `${task.sandbox}/${file}`, true, summaryBytes)
+  const path = `${task.sandbox}/${file}`
+  const { reader, isLoading, problem } = useOutput(task, path, true, summaryBytes)
   const { lines } = reader
   return (
     <section class="section">
@@ -319,12 +334,15 @@ export function LastLines({ task, whole }: { task: TaskFiles; whole: string }) {
           Whole output
         </a>
       </div>
-      <pre tabindex={0}>
-        {lines.slice(-summaryLines).map((line, index) => (
-          <LineText key={index} line={line.text} wanted="" isCurrent={false} />
-        ))}
-        {lines.length === 0 && <span class="muted">{problem || 'Nothing.'}</span>}
-      </pre>
+      {problem && <p class="refused">{problem}</p>}
+      {!problem && lines.length === 0 && <p class="muted">{withoutLines(task, isLoading)}</p>}
+      {lines.length > 0 && (
+        <pre tabindex={0}>
+          {lines.slice(-summaryLines).map((line, index) => (
+            <LineText key={index} line={line.text} wanted="" isCurrent={false} />
+          ))}
+        </pre>
+      )}
     </section>
   )
 }

@@ -52,7 +52,11 @@ export function OverviewPage({ view, frame }: PageProps<OverviewView>) {
             title="Tasks in the last hour"
             counts={frame.ended}
             always={['TASK_FINISHED', 'TASK_FAILED']}
-            link={(state) => `#/tasks?tab=${endedTabs[state] ?? 'failed'}`}
+            link={(state) =>
+              state === 'TASK_ERROR' && view.refusals
+                ? `#${view.refusals}`
+                : `#/tasks?tab=${endedTabs[state] ?? 'failed'}`
+            }
           />
         </div>
       )}

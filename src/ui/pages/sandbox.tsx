@@ -10,7 +10,7 @@ import { Output } from './output.tsx'
 export function SandboxPage({ view, location }: PageProps<SandboxView>) {
   const { id, agent, host, sandbox } = view
   const tab = location.path[3] === 'files' ? 'files' : 'output'
-  const task = { id, agent, sandbox, over: true }
+  const task = { id, agent, host, sandbox, over: true }
   const link = (path: string, title: string) =>
     [href(...location.path.slice(0, 3), path), title, path === tab] as const
   return (

@@ -72,7 +72,7 @@ export function Failures({ history: { failures, sandbox } }: { history: ServiceH
       {sandbox && (
         <LastLines
           key={last.task}
-          task={{ agent: sandbox.agent, sandbox: sandbox.path, over: true, state }}
+          task={{ agent: sandbox.agent, host: last.host, sandbox: sandbox.path, over: true, state }}
           whole={`#${last.link}`}
         />
       )}

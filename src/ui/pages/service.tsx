@@ -42,7 +42,7 @@ const columns: readonly Column<InstanceRow>[] = [
   {
     title: 'Up for',
     look: 'number cell below-right end',
-    cell: ({ launched }) => <Age since={launched} />,
+    cell: ({ state, launched }) => <Age since={state === 'unreachable' ? undefined : launched} />,
   },
   {
     title: <span class="unseen">Output</span>,

@@ -58,7 +58,10 @@ const columns = {
   took: {
     title: 'Took',
     look: 'number cell below-right end',
-    cell: ({ started, ended }) => <Took from={started} to={ended} />,
+    // An unreachable task may have ended long ago.
+    cell: ({ state, started, ended }) => (
+      <Took from={state === 'TASK_UNREACHABLE' ? undefined : started} to={ended} />
+    ),
   },
   result: {
     title: 'Result',
@@ -116,6 +119,9 @@ export function TasksPage({ view, location }: PageProps<TasksView>) {
       <div class="tools">
         <Filter location={location} label="Name, id or host" />
         <Facets facets={view.facets} location={location} />
+        {view.tabs.all !== view.totals.all && (
+          <span class="small muted">The tabs count only the tasks that match.</span>
+        )}
         <span class="gap" />
         <NewRowsNotice fresh={fresh} show={show} />
       </div>
@@ -177,18 +183,24 @@ async function readTasks(
 }
 
 function Selection({ picked, clear }: { picked: readonly TaskRow[]; clear: () => void }) {
+  const [asked, setAsked] = useState<readonly string[]>([])
   const living = picked.filter(({ ended }) => ended === undefined)
+  const ending = living.filter((row) => asked.includes(taskKey(row)))
+  const spared = living.filter((row) => !ending.includes(row))
+  const killSpared = async () => {
+    await Promise.all(spared.map(kill))
+    setAsked([...asked, ...spared.map(taskKey)])
+  }
   return (
     <section class="selection" aria-label="Selected tasks">
       <b>{count(picked.length)} selected</b>
+      <span class="small muted" role="status">
+        {killProgress(ending)}
+      </span>
       <span class="gap" />
       <Copy text={picked.map(({ id }) => id).join('\n')}>Copy ids</Copy>
-      {living.length > 0 && (
-        <Confirm
-          dangerous
-          sure={`Yes, kill ${plural(living.length, 'task')}`}
-          run={() => Promise.all(living.map(kill))}
-        >
+      {spared.length > 0 && (
+        <Confirm dangerous sure={`Yes, kill ${plural(spared.length, 'task')}`} run={killSpared}>
           Kill …
         </Confirm>
       )}
@@ -197,6 +209,16 @@ function Selection({ picked, clear }: { picked: readonly TaskRow[]; clear: () =>
       </button>
     </section>
   )
+}
+
+/** What becomes of tasks that were killed and have not ended yet. */
+function killProgress(ending: readonly TaskRow[]): string {
+  if (ending.length === 0) return ''
+  if (ending.some(({ state }) => state !== 'TASK_UNREACHABLE'))
+    return `Killing ${plural(ending.length, 'task')} …`
+  return ending.length === 1
+    ? '1 unreachable task ends when its agent is back.'
+    : `${count(ending.length)} unreachable tasks end when their agents are back.`
 }
 
 export function kill({ framework, id }: TaskRow): Promise<void> {

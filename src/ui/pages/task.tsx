@@ -27,6 +27,7 @@ const tabs = { '': 'Summary', output: 'Output', files: 'Files', exec: 'Exec' }
 export function TaskPage({ view, location }: PageProps<TaskView>) {
   const { framework, frameworkName, id, name, state, over } = view
   const tab = location.path[3] ?? ''
+  const when = state === 'TASK_UNREACHABLE' ? ` when ${view.host} is back` : ''
   const begun = location.query.get('begun')
   const address = (path: string) =>
     `${href(...['tasks', framework, id, path].filter(Boolean))}${begun ? `?begun=${begun}` : ''}`
@@ -46,7 +47,7 @@ export function TaskPage({ view, location }: PageProps<TaskView>) {
         title={name || id}
         actions={
           !over && (
-            <Confirm dangerous sure={`Yes, kill ${name || id}`} run={() => kill(view)}>
+            <Confirm dangerous sure={`Yes, kill ${name || id}${when}`} run={() => kill(view)}>
               Kill …
             </Confirm>
           )
@@ -69,19 +70,21 @@ export function TaskPage({ view, location }: PageProps<TaskView>) {
 }
 
 /** `Failed after 2 m 3 s on host12: exit 3` */
-function Sentence({ view: { state, started, ended, agent, host, result } }: { view: TaskView }) {
+function Sentence({ view }: { view: TaskView }) {
+  const { state, started, ended, agent, host, result, over } = view
   const [, word] = stateLabel(state)
   const after =
     started !== undefined && ended !== undefined && ` after ${duration(ended - started)}`
-  const isRunning = started !== undefined && ended === undefined
+  // A task that returns with its agent has been running all along.
+  const since = state === 'TASK_RUNNING' ? started : view.since
   return (
     <>
       {sentence(word)}
       {after}
-      {isRunning && (
+      {!over && since !== undefined && (
         <>
           {' '}
-          for <Age since={started} />
+          for <Age since={since} />
         </>
       )}{' '}
       on {linkTo(href('agents', agent), host)}

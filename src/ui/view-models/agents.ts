@@ -21,7 +21,10 @@ export interface AgentRow {
   readonly id: string
   readonly host: string
   readonly condition: AgentCondition
+  /** When it registered. Absent unless it is connected. */
   readonly since?: number
+  /** When it became unreachable. */
+  readonly lostAt?: number
   /** When the agent will have drained. */
   readonly until?: number
   readonly zone?: string

@@ -1,5 +1,5 @@
 /** The pages of the log, actors, log lines, events and metrics. */
-import type { EventRow, Pagination } from './page-parts.ts'
+import type { EventRow, NodeChoice, Pagination } from './page-parts.ts'
 
 export interface ReplicaRow {
   readonly node: string
@@ -24,14 +24,6 @@ export interface ActorRow {
   readonly rate: number
   readonly restarts: number
   readonly ageSeconds: number
-}
-
-/** A node, and the others that the user can choose. */
-export interface NodeChoice {
-  readonly node: string
-  readonly nodes: readonly string[]
-  /** The cluster has more nodes than `nodes`. */
-  readonly hasMoreNodes: boolean
 }
 
 export interface ActorsView extends NodeChoice, Pagination {

@@ -21,9 +21,9 @@ export interface Frame {
   readonly troubled: readonly TroubledServices[]
 }
 
-/** The services that lack instances for one kind of reason. */
+/** The services that lack instances for one kind of reason, or whose entities are `stuck`. */
 export interface TroubledServices {
-  readonly state: 'failing' | 'blocked'
+  readonly state: 'failing' | 'blocked' | 'stuck'
   readonly count: number
   /** The name of one of them. */
   readonly first: string
@@ -47,6 +47,8 @@ export interface OverviewView {
   readonly elected?: number
   readonly version?: string
   readonly masters?: number
+  /** The address of the page that has the recently refused launches. */
+  readonly refusals?: string
   readonly resources: readonly Amount[]
   readonly series: readonly Series[]
   /** The alerts, worst first. */

@@ -15,6 +15,16 @@ export interface MissingView {
   readonly page: 'missing'
   readonly title: string
   readonly text: string
+  /** For a node that does not run: the way to the others. */
+  readonly choice?: NodeChoice
+}
+
+/** A node, and the others that the user can choose. */
+export interface NodeChoice {
+  readonly node: string
+  readonly nodes: readonly string[]
+  /** The cluster has more nodes than `nodes`. */
+  readonly hasMoreNodes: boolean
 }
 
 /** An event. */

@@ -80,6 +80,8 @@ export interface TaskView extends TaskRow {
   readonly page: 'task'
   /** It has ended, and will not change any more. */
   readonly over: boolean
+  /** When it entered its state. */
+  readonly since?: number
   readonly role?: string
   readonly user?: string
   /** Once it has run and ended. Null if nobody has measured it. */
@@ -102,7 +104,7 @@ export interface SandboxView extends Pick<TaskView, 'id' | 'agent' | 'host' | 's
 }
 
 /** What a page needs to show the files of a task. */
-export type TaskFiles = Pick<TaskView, 'agent' | 'sandbox' | 'over'> &
+export type TaskFiles = Pick<TaskView, 'agent' | 'host' | 'sandbox' | 'over'> &
   Partial<Pick<TaskView, 'id' | 'name' | 'state'>>
 
 export interface FileRow {

@@ -112,11 +112,17 @@ async function showType(
  * page without data. Only an entity with neither a state nor a problem does not exist.
  */
 async function showEntity(host: PagesHost, to: EntityAddress): Promise<Reply<typeof ShowEntity>> {
-  const { machine, historyMax, isIndexed } = typeOn(host, to.entity)
+  const { machine, historyMax, isIndexed, isAutoCreated } = typeOn(host, to.entity)
   const found = await (host.caller.ask(to, INSPECT, true, patience) as Promise<Inspection>)
   const { node, version, state, problem, active = [], failing_invocations = [] } = found
-  if (state === undefined && problem === undefined)
-    throw errorOf({ code: 'NOT_FOUND', message: absenceOf(nameOf(to), found.timers) })
+  if (state === undefined && problem === undefined) {
+    // Such an entity refuses messages "in its current state", although nothing is stored of it.
+    const isInitial = isAutoCreated && found.timers.every(({ error }) => error === undefined)
+    const message = isInitial
+      ? `${nameOf(to)} does not exist yet. The first message that its initial state accepts creates it`
+      : absenceOf(nameOf(to), found.timers)
+    throw errorOf({ code: 'NOT_FOUND', message })
+  }
   // Only a machine has `active` states. Its state is an XState snapshot, whose context is the data.
   const snapshot =
     found.active && (state as { status: string; context?: unknown; output?: unknown })

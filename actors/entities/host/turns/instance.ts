@@ -48,7 +48,7 @@ import type { Invocations, Verdict } from '../invocations/invocations.ts'
 import { releaseMissing } from '../mail/message-outcomes.ts'
 import { revealsCreation } from './first-turn.ts'
 import { isRemoval, operate } from './operations.ts'
-import { type Cause, recordFailure, recordTurn } from './recording.ts'
+import { type Cause, eventNameOf, recordFailure, recordTurn } from './recording.ts'
 
 /** Estimates of what an entity needs in memory besides its record, and for each invocation. */
 const OWN_BYTES = 2_000
@@ -293,7 +293,7 @@ export class Instance {
       this.#finish(turn, change, cause)
       return { turn }
     } catch (error) {
-      return { failure: this.#failureOf(error, cause.event) }
+      return { failure: this.#failureOf(error, eventNameOf(this, cause)) }
     }
   }
 
@@ -338,7 +338,7 @@ export class Instance {
         this.env.telemetry.failed('ENTITY_FAILED')
         const message = `${this.name}: an attempt has failed: ${reasonOf(error)}`
         this.env.failures.write(this.name, message, {}, 'warn')
-      } else this.#failureOf(thrown, event)
+      } else this.#failureOf(thrown, eventNameOf(this, cause))
       // A result that cannot be stored, such as one that takes the snapshot beyond 1 MiB, would
       // fail in every attempt. So the invocation is given up at once, and does not repeat its work.
       const isUnstorable = thrown instanceof UnstorableError || thrown instanceof LimitError

@@ -195,7 +195,10 @@ function entryOf(
 }
 
 /** The event's name for people: XState's internal names of timers and promises are translated. */
-function eventNameOf({ type: { machine } }: RecordedInstance, { kind, event }: Cause): string {
+export function eventNameOf(
+  { type: { machine } }: RecordedInstance,
+  { kind, event }: Cause,
+): string {
   if (machine === undefined) return event
   if (kind === 'timer') return timerName(event, machine)
   return kind === 'promise' ? promiseEventName(event, machine) : event

@@ -45,6 +45,7 @@ export async function readStuck(
     ...hosts.slice(0, 1).map((pid) => read(pid, ask(reach, pid, ListGivenUp, only))),
   ])
   const items = pages.flat().filter((item) => to === undefined || nameOf(item.to) === nameOf(to))
+  if (items.some(({ unread }) => unread)) gaps.add('some messages were only counted')
   const byEntity = [...Map.groupBy(items, (item) => nameOf(item.to))].sort(([a], [b]) =>
     byText(a, b),
   )
@@ -69,7 +70,7 @@ function causesOf(items: readonly GivenUpRow[]): StuckCause[] {
       kind,
       event,
       reason,
-      count: group.reduce((sum, { unread = 1 }) => sum + unread, 0),
+      count: group.reduce((sum, { count, unread }) => sum + (count ?? unread ?? 1), 0),
       since: times.length > 0 ? Math.min(...times) : undefined,
       senders: [...senders.values()].slice(0, SENDERS_MAX),
       senderCount: senders.size,

@@ -23,7 +23,7 @@ const HOSTS_MAX = 500
 /** A host that needs longer to describe itself is left out. */
 const DESCRIBE_MS = 3_000
 /** A page is read again and again, so its search for sent messages is short. */
-const SEARCH_MS = 500
+const SEARCH_MS = 1_500
 
 interface Host extends Reply<typeof DescribeHost> {
   readonly pid: Pid

@@ -47,9 +47,9 @@ function entriesOf({ contents, history }: Page): Entry[] {
     const row = () => agentRow(agent, contents)
     entries.push({ host: hostname, condition: conditionOf(agent), agent, row })
   }
-  const absent = (id: string, host: string, condition: AgentCondition, since?: number) => {
+  const absent = (id: string, host: string, condition: AgentCondition, lostAt?: number) => {
     const tasks = contents.tasks.countsOfAgent(id).TASK_UNREACHABLE ?? 0
-    const row = { id, host, condition, tasks, amounts: [], ...defined({ since }) }
+    const row = { id, host, condition, tasks, amounts: [], ...defined({ lostAt }) }
     entries.push({ host, condition, row: () => row })
   }
   for (const { id, hostname } of contents.recoveredAgents) {

@@ -11,6 +11,7 @@ import { readHealth, type Work } from '../../cluster/health.ts'
 import { entryOf } from '../../entry-of.ts'
 import type { Contents } from '../../mirror/index.ts'
 import { conditionOf, frameworkName } from '../rows.ts'
+import { recentRefusal } from './refusals.ts'
 import { troubleOf } from './service-troubles.ts'
 import type { Page } from './sources.ts'
 
@@ -22,12 +23,18 @@ const alertsMax = 200
 /** The worst first. */
 export async function listAlerts({ contents, context, now }: Page): Promise<Alert[]> {
   const health = await readHealth(context, healthMs)
-  const alerts = health.problems.map((problem) => problemAlert(problem, health))
+  // Given-up messages leave the cluster healthy, but they wait for a person.
+  const givenUp = health.notices.filter(({ code }) => code === 'entities-given-up')
+  const alerts = [...health.problems, ...givenUp].map((problem) => problemAlert(problem, health))
   for (const framework of contents.frameworks.values()) {
     const { id, name } = framework.framework_info
-    if (framework.connected) continue
     const page = link('frameworks', id?.value ?? '')
-    alerts.push({ state: 'disconnected', name, text: 'has lost its connection', link: page })
+    if (!framework.connected)
+      alerts.push({ state: 'disconnected', name, text: 'has lost its connection', link: page })
+    const refusal = recentRefusal(framework, now())
+    if (refusal === undefined) continue
+    const text = `had an operation refused: ${refusal.message}`
+    alerts.push({ state: 'TASK_ERROR', name, text, link: page, since: refusal.at })
   }
   alerts.push(...workloadAlerts(health))
   alerts.push(...taskFailureAlerts(contents, now()), ...inactiveAgentAlerts(contents))

@@ -13,6 +13,7 @@ import { allows } from '../../access/viewers.ts'
 import { byText, paginate, textFilter } from '../pagination.ts'
 import { mayInterfere } from '../permissions.ts'
 import { amountsOf, clusterSums, frameworkRow, frameworkSums, sumsOf } from '../rows.ts'
+import { recentRefusal } from './refusals.ts'
 import type { Page } from './sources.ts'
 import { takenOffers } from './taken-offers.ts'
 import { latestTasks } from './tasks.ts'
@@ -21,11 +22,12 @@ const endedMax = 50
 const tasksShown = 50
 
 export function frameworksView(page: Page): FrameworksView {
-  const { contents } = page
+  const { contents, query, now } = page
   const matches = textFilter(page)
   const whole = clusterSums(contents).total
   const listed = (frameworks: Iterable<FrameworkState>, ended: boolean) =>
     [...frameworks]
+      .filter((framework) => !query.has('refused') || recentRefusal(framework, now()))
       .map((framework) => frameworkRow(framework, contents, whole, ended))
       .filter(({ name, id }) => matches(name, id))
   const ended = listed(contents.completedFrameworks.values(), true)

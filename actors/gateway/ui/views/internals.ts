@@ -72,11 +72,18 @@ async function nodesOf({ query, context: { cluster, subjects } }: Page): Promise
 
 const ifStopped = ignoring('NO_RESPONDERS')
 
-function stoppedNode(node: string): MissingView {
+const noNode: MissingView = {
+  page: 'missing',
+  title: 'Looking for nodes',
+  text: 'No node has answered yet. This page keeps asking.',
+}
+
+function stoppedNode(choice: NodeChoice): MissingView {
   return {
     page: 'missing',
+    choice,
     title: 'This node is not running',
-    text: `${node} has stopped, or has no connection to the brokers. Its page appears when it is back.`,
+    text: `${choice.node} has stopped, or has no connection to the brokers. Its page appears when it is back.`,
   }
 }
 
@@ -84,10 +91,11 @@ function stoppedNode(node: string): MissingView {
 export async function actorsView(page: Page): Promise<ActorsView | MissingView> {
   const { cluster, subjects } = page.context
   const choice = await nodesOf(page)
+  if (choice.node === '') return noNode
   const matching = page.query.get('q')?.trim()
   const query = matching ? { matching } : {}
   const answer = await cluster.call(subjects.nodeActors(choice.node), query).catch(ifStopped)
-  if (answer === undefined) return stoppedNode(choice.node)
+  if (answer === undefined) return stoppedNode(choice)
   const info = answer as unknown as NodeInfo
   const matches = textFilter(page)
   const rows = treeOf(info.actors).filter(({ id, label }) => matches(id, label))
@@ -110,10 +118,11 @@ export async function linesView(page: Page): Promise<LinesView | MissingView> {
   authorize(page.context, 'access_mesos_logs')
   const { cluster, subjects } = page.context
   const choice = await nodesOf(page)
+  if (choice.node === '') return noNode
   const answer = await cluster
     .call(subjects.nodeLog(choice.node), { lines: linesMax })
     .catch(ifStopped)
-  if (answer === undefined) return stoppedNode(choice.node)
+  if (answer === undefined) return stoppedNode(choice)
   const { level, lines } = answer as unknown as Reply<typeof ReadLog>
   const matches = textFilter(page)
   const rows = lines

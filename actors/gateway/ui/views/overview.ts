@@ -14,6 +14,7 @@ import { activeCounts, amountsOf, clusterSums, frameworkSums, rounded, shareOf }
 import { withTimeout } from '../timeout.ts'
 import { agentConditions } from './agents.ts'
 import { listAlerts } from './alerts.ts'
+import { refusalsLink } from './refusals.ts'
 import type { Page, ViewSources } from './sources.ts'
 
 const endStates = ['FINISHED', 'FAILED', 'KILLED', 'LOST', 'ERROR', 'GONE', 'DROPPED'] as const
@@ -94,6 +95,7 @@ export async function overviewView(page: Page): Promise<OverviewView> {
       elected: elected_time && Math.round(elected_time * 1000),
       version: version?.get_version.version_info.version,
       masters: masters?.length,
+      refusals: refusalsLink(contents, page.now()),
     }),
   }
 }

@@ -27,7 +27,7 @@ const obstacles: ReadonlySet<ReasonCode> = new Set<ReasonCode>([
   'STORAGE_MISSING',
 ])
 
-export function troubleOf(service: ServiceState): TroubledServices['state'] | undefined {
+export function troubleOf(service: ServiceState): 'failing' | 'blocked' | undefined {
   if (!lacksInstances(service)) return undefined
   if (service.keeps_failing) return 'failing'
   return service.reasons?.some(({ code }) => obstacles.has(code)) ? 'blocked' : undefined
@@ -38,9 +38,18 @@ export function stateOnPages(service: ServiceState): string {
   return (service.state === 'starting' && troubleOf(service)) || shownState(service)
 }
 
+/** Given-up messages do not count, because they may stay for good without harm. */
+function hasStuckEntities({ problems = {} }: ServiceState): boolean {
+  return ['unreadable', 'set-aside', 'failing', 'old-mail'].some(
+    (kind) => problems[`entities-${kind}`],
+  )
+}
+
 export function troubledAmong(services: readonly ServiceState[]): TroubledServices[] {
-  return (['failing', 'blocked'] as const).flatMap((state) => {
-    const found = services.filter((service) => troubleOf(service) === state)
+  return (['failing', 'blocked', 'stuck'] as const).flatMap((state) => {
+    const found = services.filter((service) =>
+      state === 'stuck' ? hasStuckEntities(service) : troubleOf(service) === state,
+    )
     return found[0] ? { state, count: found.length, first: found[0].name } : []
   })
 }

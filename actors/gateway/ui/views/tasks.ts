@@ -1,7 +1,12 @@
 /** The list of tasks, and one task. */
 
 import type { Resource } from '../../../../protocol/v1/resources.ts'
-import { isTerminal, type TaskState } from '../../../../protocol/v1/status.ts'
+import {
+  enteredAt,
+  isTerminal,
+  type TaskState,
+  type TaskStatus,
+} from '../../../../protocol/v1/status.ts'
 import type { Task } from '../../../../protocol/v1/task.ts'
 import { defined } from '../../../../src/base/defined.ts'
 import {
@@ -155,6 +160,7 @@ export function taskView(page: Page): TaskView | MissingView {
   const task = row.document()
   const agent = contents.agents.get(row.agent)
   const isWatched = agent !== undefined && conditionOf(agent) !== 'disconnected'
+  const entered = enteredAt(task.statuses?.findLast(({ state }) => state === row.state))
   return {
     page: 'task',
     ...taskRow(row, page),
@@ -180,6 +186,7 @@ export function taskView(page: Page): TaskView | MissingView {
     },
     ...defined({
       role: task.resources?.find(({ allocation_info }) => allocation_info)?.allocation_info?.role,
+      since: entered && Math.round(entered * 1000),
       user: task.user,
       used: usageOf(task),
       container: row.state === 'TASK_RUNNING' ? containerStatusOf(task)?.container_id : undefined,
@@ -204,7 +211,7 @@ function factsOf(task: Task, isWatched: boolean): Fact[] {
   const healthy = isWatched ? 'yes' : 'unknown: its agent does not answer'
   const facts: Array<[string, string | undefined]> = [
     ['Exit', exitStatusOf(last)?.toString()],
-    ['Reason', last?.reason?.replace('REASON_', '').replaceAll('_', ' ').toLowerCase()],
+    ['Reason', last && reasonText(last)],
     ['Executor', executor_id?.value],
     ['Container', container?.container_id?.value],
     ['Address', addresses?.join(', ')],
@@ -214,6 +221,12 @@ function factsOf(task: Task, isWatched: boolean): Fact[] {
     ['Limits', limits && Object.entries(limits).map(limitText).join(', ')],
   ]
   return facts.flatMap(([name, value]) => (value ? [{ name, value }] : []))
+}
+
+function reasonText({ state, reason }: TaskStatus): string | undefined {
+  // As in Mesos, the master reports an agent that it has lost as removed.
+  if (state === 'TASK_UNREACHABLE' && reason === 'REASON_AGENT_REMOVED') return 'agent unreachable'
+  return reason?.replace('REASON_', '').replaceAll('_', ' ').toLowerCase()
 }
 
 function limitText([name, limit]: [string, unknown]): string {
