@@ -29,11 +29,18 @@ const take = ({ self, event: { shelf, times = 1 } }) => {
   for (let sent = 0; sent < times; sent++) entityRef(self, Shelf, shelf).send({ type: 'TAKE' })
 }
 const charge = fromPromise(() => Promise.reject(new Error('the bank does not answer')))
+const ring = () => {
+  throw new Error('the bell is broken')
+}
 const Order = entity(
   createMachine({
     initial: 'step0',
-    on: { FETCH: { actions: take }, PAY: '.charging' },
-    states: { ...Object.fromEntries(steps), charging: { invoke: { src: charge } } },
+    on: { FETCH: { actions: take }, PAY: '.charging', RING: '.ringing' },
+    states: {
+      ...Object.fromEntries(steps),
+      charging: { invoke: { src: charge } },
+      ringing: { after: { 100: { actions: ring } } },
+    },
   }),
   { label: 'order', autoCreate: true, history: 20 },
 )
@@ -59,6 +66,7 @@ if (chromium === undefined) {
     await send('o-1', { type: 'FETCH', shelf: 'flooded', times: 400 })
     await send('o-2', { type: 'FETCH', shelf: 'missing' })
     await send('o-3', { type: 'PAY' })
+    await send('o-5', { type: 'RING' })
     for (let step = 0; step < 13; step++) await send('o-4', { type: 'NEXT' })
     for (let index = 0; index < 100; index++) await send(`p-${index}`, { type: 'NEXT' })
     await e.w.advance(120_000)
@@ -93,12 +101,12 @@ if (chromium === undefined) {
   test('every stuck entity is listed, and equal messages are counted', slow, async () => {
     await moveTo(page, '/entities/a/order')
     await heading('Stuck')
-    assert.is(await summary(), '4 entities are stuck')
-    const [order, busy, flooded, unread, missing, ...others] = await stuck().allTextContents()
+    assert.is(await summary(), '5 entities are stuck')
+    const [order, timer, busy, flooded, missing, ...others] = await stuck().allTextContents()
     assert.match(order, /^order\/o-3failinginvoke in charging has failed at attempt \d+: .*bank/)
+    assert.match(timer, 'order/o-5 threw in after 100 ms in ringing: the bell is broken')
     assert.match(busy, /^shelf\/busygiven up60 × TAKE from order\/o-1: /)
-    assert.match(flooded, /^shelf\/floodedgiven up239 × TAKE from order\/o-1: /)
-    assert.match(unread, /^shelf\/floodedgiven up161 × further messages/)
+    assert.match(flooded, /^shelf\/floodedgiven up400 × TAKE from order\/o-1: /)
     assert.match(missing, /^shelf\/missinggiven upTAKE from order\/o-2: .*does not exist/)
     assert.equal(others, [])
   })
@@ -110,6 +118,12 @@ if (chromium === undefined) {
     assert.equal(await commands(), ['meseta entity stuck shelf missing --service a'])
     await link('order/o-2').click()
     await heading('o-2')
+  })
+
+  test('an entity that its first message creates says so', slow, async () => {
+    await moveTo(page, '/entities/a/order/unborn')
+    await heading('unborn')
+    assert.match(await summary(), 'The first message that its initial state accepts creates it')
   })
 
   test("an entity's page counts all messages to it that were given up", slow, async () => {
@@ -159,7 +173,7 @@ if (chromium === undefined) {
   test('Next keeps its place and the focus', slow, async () => {
     await moveTo(page, '/entities/a/order')
     await link('Next').focus()
-    for (const first of ['p-50', 'p-96']) {
+    for (const first of ['p-5', 'p-95']) {
       await page.keyboard.press('Enter')
       await link(first).waitFor()
       assert.is(await page.evaluate('document.activeElement.textContent'), 'Next')

@@ -192,7 +192,10 @@ if (chromium === undefined) {
   test('the overview leads to all problems, and to the entities of a node', slow, async () => {
     edits.GET_HEALTH_REPORTS = ({ reports }) => {
       for (let index = 0; index < 12; index++) {
-        const state = { name: `shop-${index}`, problems: { 'entities-failing': 2 } }
+        const state = {
+          name: `shop-${index}`,
+          problems: { 'entities-failing': 2, 'entities-given-up': 6 },
+        }
         reports.push({ node: `${state.name}/state`, kind: 'state', age_ms: 0, logs: [], state })
       }
     }
@@ -200,6 +203,7 @@ if (chromium === undefined) {
     await button(/^Show \d+ more$/).click()
     const last = page.getByRole('link', { name: 'the node shop-11 has 2 entities with repeated' })
     assert.is(await last.getAttribute('href'), '#/entities/shop-11')
+    await page.getByRole('link', { name: 'the node shop-11 has given up 6 messages' }).waitFor()
   })
 }
 

@@ -34,6 +34,21 @@ test('a service is in trouble while it cannot start, and not during an ordinary 
   ])
 })
 
+test('stuck entities are a trouble of their service, but given-up messages are not', () => {
+  const running = (name: string, problems: object) => ({
+    name,
+    state: 'running',
+    count: 1,
+    available: 1,
+    problems,
+  })
+  const services = [
+    running('till', { 'entities-given-up': 600 }),
+    running('shop', { 'entities-failing': 4 }),
+  ]
+  assert.equal(troubledAmong(services), [{ state: 'stuck', count: 1, first: 'shop' }])
+})
+
 test('the failures of a version are current while it is wanted, runs, or is being reverted', () => {
   const failures = [{ version: 1 }, { version: 2 }, { version: 3 }]
   const current = (state: string, running: number) =>

@@ -104,6 +104,32 @@ if (chromium === undefined) {
   test('the page of a stopped node says that it has stopped', slow, async () => {
     await go('/actors?node=stopped')
     assert.is(await page.locator('h1').textContent(), 'This node is not running')
+    await page.getByLabel('Node').selectOption('master-1')
+    await see('1 on master-1')
+  })
+
+  test('output that is loading or unreadable is not shown as output', slow, async () => {
+    const { promise: isDue, resolve } = Promise.withResolvers<void>()
+    await page.route(/\/ui\/files?\?/, async (route) => {
+      await isDue
+      const headers = { 'meseta-error': 'TIMEOUT' }
+      await route.fulfill({ status: 504, headers, body: 'no answer on a subject' })
+    })
+    const { framework, id } = taskIn('TASK_FAILED')
+    await go(`/tasks/${framework}/${id}`)
+    await see('Loading …')
+    resolve()
+    const problem = /^\w+-\d does not answer, so its files cannot be read/
+    await see(problem)
+    assert.is(await page.locator('main pre').count(), 0)
+    await go(`/tasks/${framework}/${id}/files`)
+    await see(problem)
+    await go('/log')
+    await page.unrouteAll({ behavior: 'wait' })
+    assert.equal(
+      faults.splice(0).filter((fault) => !fault.includes('504')),
+      [],
+    )
   })
 
   test('a filter changes no total', slow, async () => {
@@ -114,6 +140,8 @@ if (chromium === undefined) {
       await go(`/${list}?q=${text}`)
       assert.is(await page.locator('main .head p').textContent(), totals)
     }
+    await go('/tasks?q=api-9')
+    await see('The tabs count only the tasks that match.')
   })
 
   test('paused events can be searched for the words that their rows show', slow, async () => {
@@ -170,6 +198,49 @@ if (chromium === undefined) {
     happen({ type: 'AGENT_UNREACHABLE', agent_unreachable: { agent_id: { value: 'a-3' } } })
     await go(`/tasks?q=${host}`)
     assert.is(await page.locator('tbody a[href="#/agents/a-3"]').first().textContent(), host)
+  })
+
+  test('the times of a lost agent and its tasks count from the loss', slow, async () => {
+    await go('/agents?state=unreachable')
+    assert.is(await page.locator('td[data-label="Up for"]').textContent(), '–')
+    await go('/agents/a-3')
+    await see('Unreachable for')
+    const { framework, id } = taskIn('TASK_RUNNING')
+    end(framework, id, 'TASK_UNREACHABLE')
+    await go(`/tasks/${framework}/${id}`)
+    // The task has run for more than a minute.
+    await see(/^Unreachable for \d+ s on /)
+  })
+
+  test('after Kill, the list says what becomes of an unreachable task', slow, async () => {
+    await go('/tasks?tab=unreachable')
+    await page.locator('tbody').getByRole('checkbox').check()
+    const kill = page.getByRole('button', { name: /kill/i })
+    await kill.click()
+    await page.evaluate(() => {
+      // Late enough not to count as a double click.
+      const now = performance.now.bind(performance)
+      performance.now = () => now() + 1000
+    })
+    await kill.click()
+    await see('1 unreachable task ends when its agent is back.')
+    assert.is(await kill.count(), 0)
+    await page.getByRole('button', { name: 'Select none' }).click()
+  })
+
+  test('refused launches on the overview lead to their frameworks', slow, async () => {
+    const { frameworks } = world.mirror.contents
+    const time = { nanoseconds: Date.now() * 1e6 }
+    const failed_operations = [{ type: 'LAUNCH', message: 'no such user', time } as const]
+    for (const id of ['f-3', 'f-4'])
+      frameworks.set(id, { ...frameworks.get(id)!, failed_operations })
+    for (const errors of [0, 70])
+      world.history.sample(new Map([['master/tasks_error', errors]]), Date.now())
+    await go('/')
+    const alert = page.getByRole('link', { name: 'batch had an operation refused: no such user' })
+    assert.is(await alert.getAttribute('href'), '#/frameworks/f-3')
+    await link(/^70 ?refused$/).click()
+    await see('2 registered frameworks that match, of 7')
   })
 
   test('"Find anything" leads to all matches, and to entities', slow, async () => {

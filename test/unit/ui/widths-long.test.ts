@@ -5,6 +5,7 @@ import { entity } from '../../../actors/entities/index.ts'
 import { browserFor, browserMissing, findChromium, moveTo } from '../../support/browser.ts'
 import { entityWorld } from '../../support/entity-world.ts'
 import { withEntities } from '../../support/pages-entities.ts'
+import { layoutProblems } from '../../support/pages-layout.ts'
 import { pageKinds, visitEveryPage } from '../../support/pages-tour.ts'
 import { type PagesWorld, servePages } from '../../support/pages-world.ts'
 import { assert, suite } from '../../support/suite.ts'
@@ -75,7 +76,40 @@ if (chromium === undefined) {
     await page.setViewportSize({ width: 640, height: 900 })
     await moveTo(page, '/actors')
     const row = page.getByRole('table', { name: 'Actors' }).locator('tbody tr')
-    assert.match(await row.ariaSnapshot(), /Restarts 0.*Age 1 m/)
+    assert.match(
+      await row.ariaSnapshot(),
+      /master .*master.*Mailbox 2.*10 % busy.*Restarts 0.*Age 1 m/,
+    )
+  })
+
+  test('the parts of the header keep clear of each other', slow, async () => {
+    for (const width of [390, 600, 640, 641, 1000]) {
+      await page.setViewportSize({ width, height: 900 })
+      const logo = await page.locator('.logo').evaluate((link) => ({
+        overflow: link.scrollWidth - link.clientWidth,
+        hasName: link.querySelector('span')!.clientWidth > 0,
+      }))
+      assert.equal({ width, ...logo }, { width, overflow: 0, hasName: true })
+      const menu = (await page.locator('.find').boundingBox())!
+      const status = (await page.locator('.well').boundingBox())!
+      assert.ok(status.y >= menu.y + menu.height, `the status has its own line at ${width} px`)
+    }
+  })
+
+  test('the open forms fit a phone, with their questions', slow, async () => {
+    const ask = async (field: string, text: string) => {
+      await page.setViewportSize({ width: 390, height: 900 })
+      await page.locator('form').getByLabel(field, { exact: true }).fill(text)
+      await page.keyboard.press('Enter')
+      await page.getByRole('button', { name: /^Yes/ }).waitFor()
+      assert.equal(await layoutProblems(page), [])
+    }
+    await moveTo(page, '/roles')
+    await page.getByRole('button', { name: 'Change …' }).first().click()
+    await ask('Weight', '3')
+    await moveTo(page, '/maintenance')
+    await page.getByRole('button', { name: 'Schedule …' }).click()
+    await ask('Hosts', `${prefix}a1-0`)
   })
 }
 
