@@ -85,7 +85,7 @@ if (chromium === undefined) {
 
   test('a restarted actor comes first, and "Next" stays in its place', slow, async () => {
     await go('/actors?node=crowded')
-    assert.is(await page.locator('tbody td').first().textContent(), 'w-377')
+    assert.is((await page.locator('tbody td').first().innerText()).trim(), 'w-377')
     await see('1 to 100 of 400 actors')
     await page.locator('tbody tr').nth(99).waitFor()
     await link('Next').focus()
