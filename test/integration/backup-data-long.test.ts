@@ -57,6 +57,16 @@ async function apply(service: object): Promise<void> {
   await allRun()
 }
 
+/** A backup would copy the data that the service leaves. */
+async function removeWithData(service: string): Promise<void> {
+  await run(`service rm ${service}`)
+  await until(() => run(`service wipe ${service} --yes`), {
+    what: `the wipe of ${service}`,
+    timeoutMs: 60_000,
+    intervalMs: 500,
+  })
+}
+
 async function pathIn(service: string, name: string, index = 0): Promise<string> {
   const { paths } = JSON.parse(await run(`service storage ${service} -o json`))[index]
   return join(Object.values<string>(paths)[0]!, name)
@@ -107,7 +117,7 @@ test(
   async () => {
     await run(`backup restore-data ${file} shop --as old-shop`)
     assert.is(await run('store get greeting --service old-shop'), 'saved')
-    await run('service rm old-shop')
+    await removeWithData('old-shop')
 
     const three = { count: 3, state_replicas: 3, cpus: 0.1 }
     await apply({ trio: { ...common, ...three, module: './shop.mjs', backup: 'state' } })
@@ -141,7 +151,7 @@ test(
     await refuses()
     assert.match(await run(`${restore} --force`), /start empty.*trio keeps replaced data/s)
     assert.is(await run('store get greeting --service trio'), 'saved')
-    await run('service rm trio')
+    await removeWithData('trio')
   },
 )
 
@@ -169,7 +179,7 @@ test('a service gets its files beside the live one, or with other volumes', slow
   await apply({ 'old-files': { command: 'exec sleep 900', ...common, storage: { small: '1MB' } } })
   const said = await run(`backup restore-data ${file} files --as old-files --force`)
   assert.match(said, /its volume data goes to small.*has room for 1 MB/s)
-  await run('service rm old-files')
+  await removeWithData('old-files')
 })
 
 test('files on which a service cannot start do not stay', slow, async () => {
