@@ -1,6 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { nkeys } from 'nats'
+import type { NodeInfo } from '../../../protocol/node.ts'
 import { withoutSecrets } from '../../../src/cli/commands/debug.ts'
 import { checkAuthority } from '../../../src/host/doctor/authority.ts'
 import { checkExpiry, checkLogin } from '../../../src/host/doctor/examine.ts'
@@ -10,6 +11,7 @@ import {
   checkSecrecy,
   checkSyncTime,
 } from '../../../src/host/doctor/host.ts'
+import { checkOldNodes } from '../../../src/host/doctor/old-nodes.ts'
 import { checkVersions } from '../../../src/host/doctor/versions.ts'
 import { Authority } from '../../../src/security/broker/authority.ts'
 import { userToken } from '../../../src/security/broker/tokens.ts'
@@ -102,6 +104,18 @@ test('a unit that ends tasks or cannot become ready, and a slow disk, are report
 test('agents of other versions than the master are reported', () => {
   assert.equal(checkVersions('0.2.0', ['0.2.0', undefined]), [])
   assert.match(checkVersions('0.2.0', ['0.1.0', '0.1.0', '0.2.0'])[0]?.what, '2 with 0.1.0')
+})
+
+test('a server that an upgrade has left behind is reported, whether or not it leads', () => {
+  const node = (kind: string, name: string, version: string) =>
+    ({ node: name, kind, version }) as NodeInfo
+  const found = (leader: string, nodes: NodeInfo[]) =>
+    [...checkOldNodes(leader, nodes, [])].map(({ what }) => what.split(': ')[1])
+  const upgraded = node('master', 'master-1', '1.1.0')
+  const former = [node('master', 'master-2', '1.0.0'), node('agent', 'agent-2', '1.0.0')]
+  assert.equal(found('1.0.0', former), [])
+  for (const leader of ['1.0.0', '1.1.0'])
+    assert.equal(found(leader, [upgraded, ...former]), ['master-2 (1.0.0)'])
 })
 
 test('an archive for others holds neither variables nor logins in addresses', () => {
