@@ -1,16 +1,20 @@
 /**
- * `npm run upgrade`: three servers and an agent go from the last release to this tree, with Debian
- * packages, as docs/operate/upgrading.md says. Meanwhile clients write to the PostgreSQL of a
- * Compose project, and two teams run a service with storage, one with entities, and a job.
+ * `npm run upgrade`: three servers and two agents go from the last release to this tree, back, and
+ * forward again, with Debian packages, as docs/operate/upgrading.md says. Meanwhile clients write to
+ * the PostgreSQL of a Compose project, and the programs of `work/` run: two teams that call each
+ * other, a Redis that runs as root, entities, a job, and a framework on each SDK of the last release.
  */
-import { basename, join } from 'node:path'
-import { Cluster } from '../bad-year/cluster.ts'
-import { Guestbook, soon } from '../guestbook/application.ts'
+import { soon } from '../guestbook/application.ts'
 import { canBuildGuestbook } from '../guestbook/images.ts'
 import { type Host, Hosts, hostsProblem } from '../support/hosts/index.ts'
 import { assert, refuse, suite } from '../support/suite.ts'
+import { type Choice, followInCompose, followInToml, formerDefaultsIn } from './advice.ts'
+import { startInJavaScript } from './frameworks.ts'
 import { lastRelease } from './last-release.ts'
+import { as, issueLogins, type Person } from './logins.ts'
 import { checkOut, debianPackageOf, historyProblem, testedPackage } from './packages.ts'
+import { files, people, Site } from './site.ts'
+import { addTaskUser, install, removeFirewallRules } from './steps.ts'
 
 const { version, commit } = lastRelease()
 const problem =
@@ -22,39 +26,12 @@ if (problem !== undefined) refuse(problem)
 const former = await checkOut(commit)
 const [formerPackage, newPackage] = await Promise.all([debianPackageOf(former), testedPackage()])
 
-const settings = `
-[agent]
-resources = "cpus:8;mem:8192;disk:3000"
-`
-const ledger = `
-[service.ledger]
-command = "echo $PASSWORD >>data/starts; paste -s data/starts; exec sleep infinity"
-storage = "10MB"
-secrets = { PASSWORD = "password" }
-`
-const counters = `
-[service.counters]
-module = "/root/counter.mjs"
-count = 3
-storage = "100MB"
-state_replicas = 3
-update = { healthy_after = "3s" }
-`
-/** It has no retries, so any second start of a run is a fault. */
-const tick = `
-[job.tick]
-command = "echo $MESETA_DUE >>/srv/starts"
-schedule = "every 3s"
-overlap = "allow"
-retries = 0
-`
-
 const test = suite(`from ${version} to this release`)
 const hosts = new Hosts()
-const cluster = new Cluster(hosts, settings)
-let guestbook: Guestbook
-let keptInstances: string[]
+let site: Site
 let sent: string[]
+/** What `apply` has said about each person's unchanged file. */
+const refusals = new Map<Person, string>()
 let isBroken = false
 
 test.after(() => hosts.close())
@@ -69,138 +46,159 @@ function stage(name: string, run: () => Promise<void>): void {
   })
 }
 
-/** A server that also has the proxy, the clients and the members' logins. */
-const first = () => hosts.all[0]!
-const as = (person: string, line: string) =>
-  `MESETA_CONFIG=/root/${person}/config.toml meseta ${line}`
-const starts = async () => (await cluster.agents[0]!.run('cat /srv/starts')).trim().split('\n')
-
-async function install(host: Host, file: string): Promise<void> {
-  await host.copy(file, '/root')
-  await host.run(`dpkg --force-confold --install ${basename(file)}`)
-}
-
-async function issueLogins(proxy: string): Promise<void> {
-  await first().run(`set -eo pipefail
-    for name in ann bob; do meseta team member login $name | grep -o 'meseta1[.][^ ]*' | meseta join --dir /root/$name -; done
-    rm -rf /etc/meseta/proxy
-    meseta security issue proxy ${proxy} --join | meseta join --dir /etc/meseta/proxy -
-    chown -R meseta /etc/meseta/proxy
-    echo MESETA_CONFIG=/etc/meseta/proxy/config.toml >/etc/default/meseta@proxy
-    echo MESETA_PROXY_LISTEN=0.0.0.0:8000 >>/etc/default/meseta@proxy
-    systemctl restart meseta@proxy`)
-}
-
-async function instances(): Promise<string[]> {
-  const tasks = (await cluster.meseta('task ls -o name')).trim().split('\n')
-  return tasks.filter((id) => !id.includes('tick')).sort()
-}
-
-/** For each node, the numbers that its variable and its entity have acknowledged. */
-async function counted(): Promise<number[][]> {
-  const files = 'find /var/lib/meseta/agent/volumes -name acknowledged -o -name answered | sort'
-  const text = await cluster.agents[0]!.run(`${files} | xargs paste -s`)
-  return text.split('\n', 6).map((line) => line.split('\t').map(Number))
-}
-
-/** A number that was lost would be counted again. */
-async function checkCounters(): Promise<void> {
-  const before = await counted()
-  const after = await soon('all three nodes to count', async () => {
-    const now = await counted()
-    return (
-      [0, 1, 2, 3, 4, 5].every((file) => now[file]?.length > (before[file]?.length ?? 0)) && now
-    )
-  })
-  for (const numbers of after) assert.equal(numbers, [...new Set(numbers)])
-}
-
-/** Waits until all hosts are back, and the job and the counters run. No instance may have been replaced. */
-async function checkCluster(): Promise<void> {
-  await soon('all members', () => cluster.checkMembers().then(() => true))
-  const { length } = await starts()
-  await soon('two more runs', async () => (await starts()).length >= length + 2)
-  await checkCounters()
-  await guestbook.atRest()
-  assert.equal(await instances(), keptInstances)
-  await first().run(as('ann', 'service info ledger'))
-  for (const line of ['job run --user root escape -- true', 'service scale shop/ledger 0'])
-    assert.match((await first().try(as('bob', line))).stderr, /DENIED|NOT_FOUND/)
-}
-
-async function upgrade(host: Host): Promise<void> {
-  await install(host, newPackage)
+async function restartWith(debianPackage: string, host: Host): Promise<void> {
+  await install(host, debianPackage)
   await host.run('systemctl restart meseta')
-  await checkCluster()
-  await guestbook.answersWith('an answer', () => true)
+  await site.checkWork()
 }
 
-stage(`${version} runs a Compose project and the work of two teams`, async () => {
-  const example = join(former, 'examples', 'guestbook')
-  guestbook = await Guestbook.install(await hosts.add(4, { empty: true }), example)
-  await first().copy(join(import.meta.dirname, 'counter.mjs'), '/root')
-  for (const host of hosts.all) await install(host, formerPackage)
-  await cluster.form(3, hosts.all)
-  await cluster.agents[0]!.write('/srv/starts', '', 0o666)
-  for (const line of ['add shop', 'add lab', 'member add shop ann', 'member add lab bob'])
-    await cluster.meseta(`team ${line}`)
-  await issueLogins('edge')
-  await first().run(as('ann', 'secret set password'), 'sesame')
-  await first().run(as('ann', 'apply -f -'), ledger)
-  await first().run(as('ann', 'apply -f -'), counters)
-  await first().run(as('bob', 'apply -f -'), tick)
-  await guestbook.run('meseta apply -f compose.yaml')
-  await guestbook.atRest()
-  assert.equal(await guestbook.entries(), [])
-  keptInstances = await instances()
-  assert.is(keptInstances.length, 10)
-  guestbook.startLoad(4, 100)
-  await checkCluster()
+/** Applies a copy of the person's file, with the lines that its refusal has offered. */
+async function applyWith(choice: Choice, person: Person): Promise<void> {
+  const file = await site.desk.run(`cat work/${files[person]}`)
+  await site.desk.write('/root/work/edited.toml', followInToml(file, refusals.get(person)!, choice))
+  await site.run(person, 'apply -f edited.toml')
+}
+
+/** Whether a task of the team lab gets an answer from a service of the team shop. */
+async function labReaches(service: string): Promise<boolean> {
+  const call = `curl -fsSo /dev/null -m 5 ${service}.shop.meseta.internal`
+  const said = await site.run('bob', `service exec analyst -- sh -c '${call}; echo $?'`)
+  return said.trim() === '0'
+}
+
+const projectServices = ['cache', 'db', 'nginx', 'web'].map((name) => `guestbook/${name}`)
+const formerDefaults = [
+  'private: lab/stock',
+  ...[...projectServices, 'lab/stock', 'shop/prices'].map((name) => `reachable_from: ${name}`),
+  ...projectServices.map((name) => `restart: ${name}`),
+  ...['redis', 'visitor'].map((name) => `user: ${name}`),
+]
+
+stage(`${version} runs all the work with its defaults`, async () => {
+  site = await Site.create(hosts, former, formerPackage)
+  await site.startWork()
+  assert.is((await site.newTasks()).length, 19)
+  assert.is(await site.run('admin', 'service exec redis -- id -un'), 'root\n')
+  await site.cluster.backUp()
+  assert.ok((await site.guestbook.json('status')).healthy)
 })
 
-stage('no request fails while the servers are upgraded, the leader last', async () => {
-  const leader = await cluster.leader()
-  for (const host of [...cluster.servers.filter((each) => each !== leader), leader])
-    await upgrade(host)
+stage('doctor lists the servers that are not upgraded yet', async () => {
+  const leader = await site.cluster.leader()
+  for (const host of site.cluster.servers.filter((each) => each !== leader)) {
+    await restartWith(newPackage, host)
+    const behind = (await site.doctor(host)).find(({ check }) => check === 'node-versions')
+    assert.match(behind?.what ?? '', `(${version})`)
+  }
 })
 
-stage('no request fails while the agent is upgraded', async () => {
-  await upgrade(cluster.agents[0]!)
-  sent = await guestbook.stopLoad()
+stage('no task restarts and no request fails while the leader and the agents follow', async () => {
+  for (const host of [await site.cluster.leader(), ...site.cluster.agents]) {
+    await restartWith(newPackage, host)
+    await site.checkRights()
+  }
+  await site.checkRequests()
 })
 
-stage('new keys restart only tasks with a login, and the cluster is healthy', async () => {
-  await cluster.replaceKeys()
-  await issueLogins('new-edge')
-  const hasLogin = (id: string) => id.includes('counters')
-  const renewed = await soon('new counters', async () => {
-    const ids = (await instances()).filter((id) => hasLogin(id) && !keptInstances.includes(id))
-    return ids.length === 3 && ids
-  })
-  keptInstances = [...keptInstances.filter((id) => !hasLogin(id)), ...renewed].sort()
-  await checkCluster()
-  await soon('health', async () => (await guestbook.json('status')).healthy)
+stage('doctor lists what still has a former default', async () => {
+  assert.equal(formerDefaultsIn(await site.doctor()), formerDefaults)
 })
 
-stage('the unchanged Compose file plans no change', async () => {
-  const plan = await first().run('cd guestbook && meseta plan -f compose.yaml -o json')
+stage('new work gets the new defaults', async () => {
+  await site.run('admin', 'apply -f later.toml')
+  await site.guestbook.atRest()
+  assert.equal(await site.newTasks(), ['shop/menu', 'whoami'])
+  assert.is(await site.desk.run('cat /srv/shared/whoami'), 'meseta-task\n')
+  await soon('the menu to listen', () => site.run('ann', 'service exec buyer -- curl -fsS menu'))
+  assert.equal([await labReaches('prices'), await labReaches('menu')], [true, false])
+})
+
+stage(`no task restarts and no request fails on the way back to ${version}`, async () => {
+  await site.cluster.backUp()
+  for (const agent of site.cluster.agents) await addTaskUser(agent)
+  for (const agent of site.cluster.agents) {
+    await restartWith(formerPackage, agent)
+    await removeFirewallRules(agent)
+  }
+  for (const server of site.cluster.servers) await restartWith(formerPackage, server)
+  await site.checkRequests()
+})
+
+stage(`${version} runs the new work too, and opens its ports`, async () => {
+  await site.checkRights()
+  assert.ok(await labReaches('menu'))
+  await site.run('admin', 'service restart whoami')
+  await site.guestbook.atRest()
+  assert.equal(await site.newTasks(), ['whoami'])
+  assert.is(await site.desk.run('cat /srv/shared/whoami'), 'meseta-task\nmeseta-task\n')
+})
+
+stage('no task restarts and no request fails in the second upgrade', async () => {
+  for (const host of [...site.cluster.servers, ...site.cluster.agents])
+    await restartWith(newPackage, host)
+  await site.checkRequests()
+  await site.checkRights()
+  assert.equal(formerDefaultsIn(await site.doctor()), formerDefaults)
+  assert.not(await labReaches('menu'))
+})
+
+stage('the unchanged files are refused, and pass with the lines that keep the values', async () => {
+  const compose = await site.guestbook.run('! meseta apply -f compose.yaml')
+  const yaml = await site.guestbook.run('cat compose.yaml')
+  await site.desk.write('/root/guestbook/compose.yaml', followInCompose(yaml, compose))
+  await site.guestbook.run('meseta apply -f compose.yaml')
+  for (const person of people) {
+    const { code, stderr } = await site.desk.try(as(person, `apply -f ${files[person]}`))
+    assert.is.not(code, 0)
+    refusals.set(person, stderr)
+    await applyWith('keep', person)
+  }
+  assert.equal(formerDefaultsIn(await site.doctor()), [])
+  await site.guestbook.atRest()
+  // The changelog says that a later release may send other files for the same module.
   assert.equal(
-    JSON.parse(plan).map(({ change }) => change),
-    Array(4).fill('none'),
+    (await site.newTasks()).filter((name) => name !== 'shop/counters'),
+    [],
   )
+  await site.checkRequests()
+  sent = await site.guestbook.stopLoad()
 })
 
-stage('new instances find all data and secrets, and no run has started twice', async () => {
-  await cluster.meseta('service restart guestbook/db')
-  await first().run(as('ann', 'service restart ledger'))
-  await first().run(as('ann', 'service restart counters'))
-  await guestbook.atRest()
-  await checkCounters()
-  assert.is((await instances()).filter((id) => !keptInstances.includes(id)).length, 5)
-  assert.match(await first().run(as('ann', 'service logs ledger')), 'sesame\tsesame')
-  assert.equal((await guestbook.entries()).sort(), sent.sort())
-  const all = await starts()
-  assert.equal(all, [...new Set(all)])
+stage('the lines that take the new defaults close the teams, and keep the data', async () => {
+  const [handOver] = /(?<=meseta )service chown NAME \S+/.exec(refusals.get('admin')!)!
+  await site.run('admin', `${handOver.replace('NAME', 'redis')} --yes`)
+  await applyWith('take', 'admin')
+  await site.guestbook.atRest()
+  assert.equal(await site.newTasks(), ['redis', 'visitor'])
+  assert.is(await site.run('admin', 'service exec redis -- id -un'), 'meseta-task\n')
+  await site.checkWork()
+  await applyWith('take', 'ann')
+  await soon('the shop to close', async () => !(await labReaches('prices')))
+  await applyWith('keep', 'ann')
+  await soon('the shop to open', () => labReaches('prices'))
+  await site.checkWork()
+})
+
+stage('new keys restart only tasks with a login, and the frameworks keep their tasks', async () => {
+  await site.cluster.replaceKeys()
+  await issueLogins(site.desk, 'new-edge')
+  await startInJavaScript(site.desk)
+  const renewed: string[] = []
+  await soon('new tasks', async () => renewed.push(...(await site.newTasks())) >= 4)
+  assert.equal(renewed.sort(), ['lab/in-python', ...Array(3).fill('shop/counters')])
+  await site.checkWork()
+  await site.checkRights()
+  await soon('health', async () => (await site.guestbook.json('status')).healthy)
+})
+
+stage('new instances find all data and secrets', async () => {
+  await site.run('admin', 'service restart guestbook/db')
+  await site.run('ann', 'service restart ledger')
+  await site.guestbook.atRest()
+  assert.equal(await site.newTasks(), ['guestbook/db', 'shop/ledger'])
+  await site.checkWork()
+  assert.match(await site.run('ann', 'service logs ledger'), 'sesame\tsesame')
+  assert.equal((await site.guestbook.entries()).sort(), sent.sort())
 })
 
 test.run()

@@ -34,13 +34,13 @@ function tally(handle, cx) {
     () => handle.ask(Add, {}),
     (outcome) => {
       if (outcome.ok) appendFileSync('data/answered', `${outcome.value}\n`)
-      cx.after('tally', 300, () => tally(handle, cx))
+      cx.after('tally', 1000, () => tally(handle, cx))
     },
   )
 }
 
 function count(cx) {
-  const again = () => cx.after('count', 300, () => count(cx))
+  const again = () => cx.after('count', 1000, () => count(cx))
   const ask = (request, body, then) =>
     cx.ask(pid('state', cx.node), request, body, { timeoutMs: 60_000 }, (outcome) =>
       outcome.ok ? then(outcome.value) : again(),
