@@ -7,7 +7,16 @@
  *   awaited or not.
  * - All calls except `stat` follow symbolic links.
  */
-import { constants, promises as fs, readFileSync, type Stats, writeFile } from 'node:fs'
+import {
+  close,
+  constants,
+  fchmod,
+  promises as fs,
+  open,
+  readFileSync,
+  type Stats,
+  writeFile,
+} from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { inOrder } from '../../base/in-order.ts'
@@ -86,6 +95,20 @@ function kindOf(stat: Stats): FileStat['kind'] {
 
 /** Needs no `FileHandle`, which costs more than writing a small file. */
 const writeWhole = promisify(writeFile)
+const openDescriptor = promisify(open)
+const changeMode = promisify(fchmod)
+const closeDescriptor = promisify(close)
+
+/** Sets the mode by descriptor, because another process may remove the file as soon as it exists. */
+async function writeWithMode(path: string, data: Uint8Array, mode: number): Promise<void> {
+  const descriptor = await openDescriptor(path, 'w', mode)
+  try {
+    await writeWhole(descriptor, data)
+    await changeMode(descriptor, mode)
+  } finally {
+    await closeDescriptor(descriptor)
+  }
+}
 
 /**
  * The kernel's counters of out-of-memory kills, which each container's actor reads for itself. That is
@@ -139,10 +162,9 @@ export const systemDisk: Disk = {
     ),
   readFile: (path) => attempt(path, () => readWhole(path)),
   writeFile: (path, data, mode) =>
-    attempt(path, async () => {
-      await writeWhole(path, data, { mode })
-      if (mode !== undefined) await fs.chmod(path, mode)
-    }),
+    attempt(path, () =>
+      mode === undefined ? writeWhole(path, data) : writeWithMode(path, data, mode),
+    ),
   rename: (from, to) => attempt(from, () => fs.rename(from, to)),
   unlink: (path) => attempt(path, () => fs.unlink(path)),
   list: (path) => attempt(path, async () => (await fs.readdir(path)).sort()),
