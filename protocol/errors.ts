@@ -15,7 +15,7 @@ interface Entry {
 export const errors = {
   INVALID_MESSAGE: {
     message: '{problem}',
-    advice: 'Correct the named field and try again; nothing was changed.',
+    advice: 'Nothing was changed. Resolve this problem, and try again.',
   },
   TOO_LARGE: {
     message: 'The message is {size} bytes; the limit is {limit}.',
