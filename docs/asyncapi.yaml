@@ -17185,6 +17185,8 @@ components:
           type: "array"
           items:
             type: "string"
+        follows_once:
+          type: "boolean"
         has_followed:
           type: "boolean"
         ended:

@@ -174,6 +174,8 @@ const jobState = Type.Object({
   stopping: Type.Optional(Type.Boolean()),
   /** The parents that are at work, or have no result yet for the latest round. */
   waits_for: Type.Optional(Type.Array(Type.String())),
+  /** It was submitted as a command, and follows only one run of each parent. */
+  follows_once: Type.Optional(Type.Boolean()),
   /** It was to follow one run of each parent, and has done so. */
   has_followed: Type.Optional(Type.Boolean()),
   /** Number of ended runs by state, since the job exists. */

@@ -193,10 +193,14 @@ export async function waitForParents(
   }
 }
 
-/** The jobs that a job still follows, directly or not. */
+/**
+ * The jobs that a job still follows, directly or not.
+ * @param withFormer also the parents of jobs that have followed their one run
+ */
 export async function ancestorsOf(
   client: ClusterClient,
   job: string,
+  { withFormer = false } = {},
 ): Promise<Map<string, Described>> {
   const names = new Set([job])
   const found = new Map<string, Described>()
@@ -204,7 +208,7 @@ export async function ancestorsOf(
     const described = await unlessMissing(describeJob(client, exactName(client, name)))
     if (described === undefined) continue
     found.set(name, described)
-    if (described.job.has_followed) continue
+    if (described.job.has_followed && !withFormer) continue
     for (const parent of (described.document as JobDocument).after) names.add(parent.job)
   }
   found.delete(job)

@@ -266,10 +266,18 @@ test('a pipeline of commands follows one run, and says why a step has not run', 
   file('gate', '0')
   assert.is((await waiting.ended).code, 0, waiting.stderr)
 
+  assert.match((await inRole('ls')).stdout, 'once, after lab/prep')
+  assert.match((await inRole('export', 'step')).stdout, /^# \S*step follows only one run of each/)
+  const alarm = await inRole('run', '--after', 'prep:failure', 'alarm', '--', 'true')
+  assert.match(alarm.stderr, 'run 1 of lab/prep has not failed, so alarm will not run')
+
   await inRole('run', '--wait', 'prep', '--', 'true')
+  const stale = await inRole('wait', 'step')
+  assert.is(stale.code, 1, stale.stderr)
+  assert.match(stale.stderr, /did not run after run 2 of lab\/prep.*write "after" in a document/)
   await inRole('run', '--retries', '0', '--wait', 'prep', '--', 'exit 4')
-  assert.is((await inRole('status', 'step')).stdout, 'success\n')
-  assert.match((await inRole('wait', 'step')).stderr, /^run 1 of \S*step finished\n$/)
+  assert.is((await inRole('status', 'step')).stdout, 'failed\n')
+  assert.match((await inRole('wait', 'step', '1')).stderr, /^run 1 of \S*step finished\n$/)
   await inRole('run', '--after', 'prep', 'plot', '--', 'true')
   const why = 'run 3 of lab/prep has failed: Command exited with status 4'
   assert.match((await inRole('wait', 'plot')).stderr, why)

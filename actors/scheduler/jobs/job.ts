@@ -152,6 +152,11 @@ export function submitterOf({ submitter, author }: Run): string | undefined {
   return submitter ?? author
 }
 
+/** Whether it follows only one run of each parent. */
+export function followsOnce({ once, one_off }: Job): boolean {
+  return one_off === true && once !== undefined
+}
+
 /** Whether it was to follow one run of each parent, and has done so. */
 export function hasFollowed({ once, one_off, number }: Job): boolean {
   return one_off === true && once !== undefined && number > once.last_run

@@ -14,6 +14,7 @@ import { documentOfRun, sharedDocument } from '../../jobs/changes.ts'
 import { causeAfter, obstacleTo, settleDependencies } from '../../jobs/dependencies.ts'
 import { parentsOf, roundToRepair } from '../../jobs/graph.ts'
 import {
+  followsOnce,
   hasFollowed,
   isActive,
   isOver,
@@ -352,14 +353,19 @@ export function briefly(state: JobsState, job: Job, run: Run, sees?: SeesFramewo
   return { run: new RunDescriber(state.placement, sees, 0).describe(job, run) }
 }
 
+/** `0 3 * * * Europe/Paris`, `after fit` or `once, after fit` */
+function triggerOf(job: Job): string | undefined {
+  const { schedule, after, zone } = job.document
+  if (schedule !== undefined) return zone === 'UTC' ? schedule : `${schedule} ${zone}`
+  if (after.length === 0) return undefined
+  return `${followsOnce(job) ? 'once, ' : ''}after ${after.map(({ job }) => job).join(', ')}`
+}
+
 function jobState(state: JobsState, workload: JobWorkload, describer: RunDescriber): JobState {
   const job = workload.document
   const { name, owner, author, document, paused, runs } = job
   const submitters = [...new Set(runs.flatMap((run) => submitterOf(run) ?? []))]
-  const { description, schedule, after, zone } = document
-  const trigger = schedule === undefined ? after.map(({ job }) => job).join(', ') : schedule
-  const place = schedule === undefined ? 'after ' : ''
-  const where = schedule === undefined || zone === 'UTC' ? '' : ` ${zone}`
+  const { description, schedule } = document
   const [next] = paused ? [] : nextDueTimes(workload.schedule, state.cx.now(), 1)
   const last = runs.at(-1)
   const succeededMs = lastSuccessMs(job, runs)
@@ -372,9 +378,8 @@ function jobState(state: JobsState, workload: JobWorkload, describer: RunDescrib
     ...(submitters.length > 0 && { submitters }),
     created: job.created_ms / 1000,
     ...(schedule !== undefined && { scheduled: true }),
-    ...(trigger !== '' && { trigger: `${place}${trigger}${where}` }),
+    ...defined({ trigger: ownedRunOf(job)?.cause ?? triggerOf(job) }),
     paused,
-    ...defined({ trigger: ownedRunOf(job)?.cause }),
     ...defined({
       description,
       next,
@@ -384,6 +389,7 @@ function jobState(state: JobsState, workload: JobWorkload, describer: RunDescrib
     }),
     ...loginsState(runs.flatMap(({ members }) => members)),
     ...(job.runs.some(isStopping) && { stopping: true }),
+    ...(followsOnce(job) && { follows_once: true }),
     ...(hasFollowed(job) && { has_followed: true }),
     ...(parents.length > 0 && { waits_for: parents }),
     ended,

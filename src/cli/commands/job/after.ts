@@ -1,5 +1,5 @@
 /** `job run --after`. With a name, the job follows the last run of that parent, or else its first. With an id, its run waits for that one. */
-import { type Dependency, FollowRuns } from '../../../../protocol/work/index.ts'
+import { type Dependency, FollowRuns, type RunState } from '../../../../protocol/work/index.ts'
 import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { parseRunId } from '../../../../protocol/work/run-ids.ts'
 import { codeOf, exitCodes, usage } from '../../../base/command-error.ts'
@@ -12,6 +12,9 @@ import type { Terminal } from '../../../terminal/terminal.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
 import { afterEntries } from './fields.ts'
 import { FoundJob, findJob } from './finding.ts'
+
+export const howToFollowAll =
+  '--after follows only one run. To follow every run, write "after" in a document, and apply it'
 
 /** The entries of `--after` that have ids of runs, as in `fit@mjv3k2x1.7:failure`. @throws CommandError USAGE */
 export function dependenciesIn(given: readonly string[]): Dependency[] {
@@ -87,14 +90,19 @@ export async function missedRound(
   const [last] = runs.filter(({ state }) => state !== 'skipped')
   if (numbers.length > 0 || document.after.length === 0) return false
   if (last === undefined || runs.some(isActive)) return false
-  for (const [ancestor, described] of await ancestorsOf(client, job.name)) {
+  const followed = await ancestorsOf(client, job.name)
+  for (const [ancestor, described] of await ancestorsOf(client, job.name, { withFormer: true })) {
     const found = new FoundJob(ancestor, described, [], terminal)
+    const isFormer = !followed.has(ancestor)
+    // An active run of a former parent will not start the job either.
+    const isLater = (run: RunState) => (isActive(run) ? isFormer : (run.ended ?? 0) > last.due)
     const later = found.runs.find(
-      (run) => run.state !== 'skipped' && (run.ended ?? 0) > last.due && found.has([run]),
+      (run) => run.state !== 'skipped' && isLater(run) && found.has([run]),
     )
     if (later === undefined) continue
+    const why = isFormer ? howToFollowAll : `To see why: meseta job info ${name}`
     terminal.note(
-      `${name} did not run after run ${later.number} of ${ancestor}, which ${stateText(later)}. To see why: meseta job info ${name}. For the result of an earlier round: meseta job wait ${name} ${last.number}`,
+      `${name} did not run after run ${later.number} of ${ancestor}, which ${stateText(later)}. ${why}. For the result of an earlier round: meseta job wait ${name} ${last.number}`,
     )
     return true
   }
@@ -128,6 +136,8 @@ export async function followRuns(
     else if (isActive(run)) terminal.note(`${name} waits for ${which}`)
     else if (run.stopping)
       terminal.note(`${which} ${stateText(run)}, and its tasks have yet to end`)
+    else if (run.state === 'finished')
+      terminal.note(`warning: ${which} has not failed, so ${name} will not run. ${howToFollowAll}`)
     else terminal.note(`warning: ${which} ${stateText(run)}, so ${name} waits until you retry it`)
   }
   if (!waits) return undefined

@@ -14,10 +14,18 @@ export const jobExport = clusterCommand({
   ],
   shared: { ...roleSetting, ...outputSettings },
   async run({ options, operands, client, terminal }) {
-    const documents = await readDocuments(
-      await resolveWorkloads(client, 'job', operands),
-      async (name) => (await describeJob(client, name)).document,
-    )
+    const names = await resolveWorkloads(client, 'job', operands)
+    const once = new Set<string>()
+    const documents = await readDocuments(names, async (name) => {
+      const { job, document } = await describeJob(client, name)
+      if (job.follows_once) once.add(name)
+      return document
+    })
+    for (const name of options.output === 'name' ? [] : names.filter((each) => once.has(each))) {
+      const text = `${name} follows only one run of each parent. Apply this file to make it follow every run.`
+      if (options.output === 'json') terminal.note(`warning: ${text}`)
+      else terminal.out(`# ${text}\n`)
+    }
     terminal.out(renderDocuments('job', documents, options.output))
   },
 })

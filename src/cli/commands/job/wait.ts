@@ -14,7 +14,7 @@ import { oneOffService, waitForService } from '../../../submit/one-off-service.t
 import { idOfRun, type RunId } from '../../../submit/runs.ts'
 import { renderListing } from '../../../terminal/listing.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
-import { missedRound, parentStates } from './after.ts'
+import { howToFollowAll, missedRound, parentStates } from './after.ts'
 import { type FoundJob, findJob, targetsOf } from './finding.ts'
 
 export const waitCommand = clusterCommand({
@@ -51,13 +51,15 @@ export const waitCommand = clusterCommand({
         if (failed !== undefined) return failed
         found = await findJob(client, found.id ?? found.name, [], { terminal })
       }
-      const { name, runs, document } = found
+      const { name, job, runs, document } = found
       const parents = runs.length === 0 ? await parentStates(client, document) : []
       if (parents.length > 0)
         throw new CommandError(
           'NOT_FOUND',
           `${name} has no run, because it follows other jobs: ${parents.join('; ')}`,
-          'Start or retry those, and wait again.',
+          job.follows_once
+            ? `Retry a run that has failed, and wait again. ${howToFollowAll}.`
+            : 'Start or retry those, and wait again.',
         )
       if (await missedRound(client, found, terminal)) return exitCodes.failure
       for (const run of awaitedRuns(found)) ids.set(`${name} ${run.number}`, idOfRun(name, run))
