@@ -94,7 +94,10 @@ test("a program without the owner's files is refused", slow, async () => {
   const env = { XDG_STATE_HOME: temporaryDirectory('stranger') }
   const { stderr } = await new Running(['status', '--nats', up.file.nats], env).ended
   assert.match(stderr, /authorization violation/i)
-  assert.is((await fetch(`${up.webAddress}/state`)).status, 401)
+  const answer = await fetch(`${up.webAddress}/state`)
+  assert.is(answer.status, 401)
+  assert.match(await answer.text(), /MESETA_TOKEN.*--open/)
+  assert.match(up.stdout, /token: new URL\(process.env.MESETA_NATS_URL\).username\n.*--open/)
 })
 
 test('a further gateway requires the secret too', slow, async () => {

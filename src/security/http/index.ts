@@ -188,7 +188,11 @@ function unknown({ url, headers }: Request): Response {
   const isPage = new URL(url).pathname.includes('/ui/') || headers.has('origin')
   const answer = plain(
     401,
-    'A login is required.\nSend a token as "Authorization: Bearer TOKEN", or a name and secret with Basic authentication; the cookie of the web UI is not enough. Operators create tokens with: meseta security token',
+    [
+      'A login is required.',
+      'Send a token as "Authorization: Bearer TOKEN", or a name and secret with Basic authentication; the cookie of the web UI is not enough. Operators create tokens with: meseta security token',
+      'If this is a cluster of "meseta up", use the MESETA_TOKEN that it has printed, or start it with --open.',
+    ].join('\n'),
   )
   for (const scheme of isPage ? schemes.slice(0, 1) : schemes)
     answer.headers.append('www-authenticate', scheme)

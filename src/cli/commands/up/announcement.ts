@@ -27,8 +27,11 @@ export interface Announcement {
   readonly stays: boolean
 }
 
+const aboutNatsJs = `The NATS client for JavaScript ignores the token in an address. Add this to its options:
+  token: new URL(process.env.MESETA_NATS_URL).username`
+
 export function announce(announcement: Announcement, { out, color, env }: Terminal): void {
-  const { cluster, name, agents, directory, httpToken, stays } = announcement
+  const { cluster, name, agents, directory, access, httpToken, stays } = announcement
   const lines = ['', color.bold(`The cluster ${name} is up.`)]
   if (cluster.webAddress !== undefined) {
     // Browsers send no fragment, so the token reaches no log.
@@ -50,6 +53,8 @@ export function announce(announcement: Announcement, { out, color, env }: Termin
     lines.push(
       'For curl, Mesos clients and bare NATS clients, copy this line:',
       `  export ${variables.map(([key, value]) => `${key}=${shellWord(value)}`).join(' ')}`,
+      ...(access?.token === undefined ? [] : [aboutNatsJs]),
+      ...(httpToken === undefined ? [] : ['To require no login, start it with --open.']),
       '',
     )
   if (cluster instanceof LocalCluster) {
