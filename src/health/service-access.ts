@@ -15,6 +15,11 @@ export function describeAccess(
   return [admitted(service, access), ...openPorts(document, access)].join('; ')
 }
 
+/** Says who reaches these private ports, and how to open them. */
+export function describePrivatePorts(names: readonly string[]): string {
+  return `${names.join(', ')}. Only the hosts of the cluster can connect. To open a port to other machines, write private = false in it`
+}
+
 function admitted(service: string, { team, policy }: ServiceAccess): string {
   const { project, reachable_from = [] } = policy
   if (project === undefined)

@@ -91,6 +91,7 @@ onHosts('only the ports that a document publishes pass the firewall', slow, asyn
   }
   const { targets } = await start('web', { ports })
   const info = await h1.run('meseta service info web')
+  assert.match(info, /^private ports +.*sql.*write private = false in it$/m)
   const mapped = Object.keys(ports).map((name) => [
     name,
     `${h2.address}/${new RegExp(`\\b${name}:(\\d+)`).exec(info)[1]}`,

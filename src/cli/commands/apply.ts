@@ -8,6 +8,7 @@ import { leaveStorageSetting, roleSetting, withConsent } from '../../submit/clie
 import { applyApplication, planApplication } from '../../submit/compose/deploying.ts'
 import { targetOf } from '../../submit/compose/survey.ts'
 import { readInCluster } from '../../submit/images.ts'
+import { notePrivatePorts } from '../../submit/private-ports.ts'
 import { openFiles, workIn } from '../../submit/reading.ts'
 import { warnOfUnservedPorts } from '../../submit/unserved-ports.ts'
 import { oncePerLine, type Terminal } from '../../terminal/terminal.ts'
@@ -118,6 +119,8 @@ export const applyCommand = command({
           : await applyWork(client, work.documents)
       terminal.out(renderChanges(changes, options.output, once))
       const applied = changes.filter((each): each is WorkChange => each.change !== 'remove')
+      // As in Docker, a Compose file says itself which ports it publishes.
+      if (!('needs' in work)) notePrivatePorts(applied, work.documents, terminal)
       await warnOfUnservedPorts(client, applied, work.documents, terminal)
     })
   },

@@ -14,7 +14,7 @@ import type { ClusterClient } from '../../../cluster/connection.ts'
 import { ignoreRefusal } from '../../../cluster/refusals.ts'
 import { silentAgents } from '../../../cluster/work-health.ts'
 import { reportedProblems } from '../../../health/reported.ts'
-import { describeAccess } from '../../../health/service-access.ts'
+import { describeAccess, describePrivatePorts } from '../../../health/service-access.ts'
 import { shownState } from '../../../health/service-state.ts'
 import { orphanNotices, unusedNotices } from '../../../health/unused-volumes.ts'
 import { idOf } from '../../../sandbox/task-files.ts'
@@ -36,6 +36,7 @@ import {
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { age, timestamp } from '../../../terminal/times.ts'
 import { imagesOf } from '../../../workloads/images.ts'
+import { privatePorts } from '../../../workloads/network.ts'
 import { hasPortsToClose } from '../../../workloads/network-policy.ts'
 import { partsOf } from '../../../workloads/parts.ts'
 import type { ServiceDocument } from '../../../workloads/spec.ts'
@@ -120,6 +121,7 @@ async function renderInfo(
     ...partFacts(described.document as ServiceDocument),
     ...(await nameFacts(client, name, described.document as ServiceDocument)),
     ...accessFacts(service.name, described.document as ServiceDocument, described.access),
+    ...privacyFacts(described.document as ServiceDocument),
   ] as const
   return [
     renderFacts(facts, terminal),
@@ -157,6 +159,11 @@ function accessFacts(
       ? [['internal', 'it reaches nothing outside the cluster'] as const]
       : []),
   ]
+}
+
+function privacyFacts(document: ServiceDocument): Array<readonly [string, string]> {
+  const names = privatePorts(document)
+  return names.length === 0 ? [] : [['private ports', describePrivatePorts(names)]]
 }
 
 function preemptionFacts({ preemptions }: ServiceState): Array<readonly [string, string]> {
