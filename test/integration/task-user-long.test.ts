@@ -73,6 +73,14 @@ withRoot('a plain service uses all that it was given, and nothing else', slow, a
   assert.match(await inTask('"$MESETA_COMMAND" --version'), /^\d+\.\d+/)
 })
 
+withRoot('a task that fails beside a folder of the host is told about user', slow, async () => {
+  const folder = temporaryDirectory('of-root')
+  const job = { out: { command: 'date >out/f', volumes: [`${folder}:out`], retries: 0 } }
+  writeFileSync(join(home, 'job.json'), JSON.stringify({ job }))
+  const { stderr } = await up.run('job', 'run', '--wait', join(home, 'job.json'))
+  assert.match(stderr, `If meseta-task may not write to ${folder}, set a user, as in user = "root"`)
+})
+
 withRoot('an image runs as its USER', slow, async () => {
   const image = dockerArchive({ User: '1234:1234' })
   await start('app', { image, command: 'exec sleep 1000', update: { healthy_after: 0 } })

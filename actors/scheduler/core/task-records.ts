@@ -1,11 +1,16 @@
 /** The scheduler's records of tasks. */
+
 import type { TaskLogin } from '../../../protocol/access/task-logins.ts'
+import { taskUser } from '../../../protocol/agent/task-user.ts'
 import type { TaskStatus } from '../../../protocol/v1/status.ts'
 import type { FailureCause } from '../../../protocol/work/index.ts'
 import { splitTaskId } from '../../../protocol/work/names.ts'
 import { statusLabels } from '../../../protocol/work/reasons.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { backoff } from '../../../src/base/time.ts'
+import { hasFailedByItself } from '../../../src/sandbox/task.ts'
+import type { Template } from '../../../src/workloads/spec.ts'
+import { writtenPaths } from '../../../src/workloads/written-paths.ts'
 
 /** A task from the moment it is recorded until it has ended. */
 export interface TaskRecord {
@@ -103,6 +108,20 @@ export function causeOfFailure(status: TaskStatus): FailureCause {
     missing_volume: labelOf(status, statusLabels.missingVolume)?.value,
     out_of_memory: status.reason === 'REASON_CONTAINER_LIMITATION_MEMORY' || undefined,
   })
+}
+
+/** Adds a hint to the reason of a failure, because the default user can write to few folders of a host. */
+export function withUserHint(
+  reason: string,
+  { user, volumes }: Pick<Template, 'user' | 'volumes'>,
+  status: TaskStatus,
+): string {
+  const isOwnExit = status.reason === undefined && hasFailedByItself(status)
+  if (user !== taskUser.name || !isOwnExit || causeOfFailure(status).failed_part) return reason
+  const paths = writtenPaths({ volumes }).map(({ path }) => path)
+  return paths.length === 0
+    ? reason
+    : `${reason}. If ${user} may not write to ${paths.join(' or ')}, set a user, as in user = "root"`
 }
 
 function labelOf({ labels }: TaskStatus, key: string) {

@@ -11,7 +11,7 @@ import type { PendingTask, TaskGroup } from '../core/groups.ts'
 import { rolesOfName } from '../core/roles.ts'
 import { type Core, saveWorkload } from '../core/state.ts'
 import { markDirty } from '../core/tables.ts'
-import { causeOfFailure, isPreempted, type TaskRecord } from '../core/task-records.ts'
+import { causeOfFailure, isPreempted, type TaskRecord, withUserHint } from '../core/task-records.ts'
 import {
   type EvaluationContext,
   type HeldWork,
@@ -380,7 +380,7 @@ function reasonOf(document: JobDocument, { host }: TaskRecord, status: TaskStatu
   // The program may exit with this status too.
   return workdir !== undefined && image === undefined && exitStatusOf(status) === CANNOT_ENTER
     ? `${said}: probably the workdir ${workdir} is missing on ${host}, or closed to its user`
-    : said
+    : withUserHint(said, document, status)
 }
 
 function outcomeOf(task: TaskRecord, status: TaskStatus): TaskEnd['outcome'] {

@@ -17,6 +17,7 @@ import {
   isPreempted,
   type TaskRecord,
   withPreemption,
+  withUserHint,
 } from '../core/task-records.ts'
 import {
   type EvaluationContext,
@@ -402,14 +403,17 @@ function drainingOf(service: Service): Pick<TaskGroup, 'drainDelay' | 'drainsLas
 /** Undefined if the end was requested, or not the fault of the service. */
 function failureOf(
   { ending }: TaskRecord,
-  { state, message, reason }: TaskStatus,
+  status: TaskStatus,
   template: Template,
 ): string | undefined {
+  const { state, message, reason } = status
   if (ending === true || reason === 'REASON_AGENT_DRAINING') return undefined
   if (state === 'TASK_FINISHED') return 'it ended by itself'
   if (reason === 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED')
     return `its health check failed${checkText(template)}`
-  return state === 'TASK_FAILED' || state === 'TASK_ERROR' ? (message ?? state) : undefined
+  return state === 'TASK_FAILED' || state === 'TASK_ERROR'
+    ? withUserHint(message ?? state, template, status)
+    : undefined
 }
 
 /** Shown to users, because a typo in a health check looks like a broken program. */
