@@ -34,7 +34,7 @@ export function quotaConfig({ name, quota }: Pick<RoleRow, 'name' | 'quota'>) {
 /**
  * The configuration to send; undefined if no field was changed. It replaces the whole quota, so the
  * changes are merged into the present one, which others may have changed since.
- * @throws Refused if a field is not a number
+ * @throws Refused if a field is not a number, or a guarantee is above its limit
  */
 export function changedQuota(role: RoleRow, before: QuotaTexts, after: QuotaTexts) {
   let isChanged = false
@@ -49,7 +49,15 @@ export function changedQuota(role: RoleRow, before: QuotaTexts, after: QuotaText
     return Object.fromEntries(amounts)
   }
   const quota = { guarantees: merged('guarantees'), limits: merged('limits') }
-  return isChanged ? quotaConfig({ name: role.name, quota }) : undefined
+  if (!isChanged) return undefined
+  for (const [name, title] of quotaFields(role))
+    if ((quota.guarantees[name] ?? 0) > (quota.limits[name] ?? Number.POSITIVE_INFINITY))
+      throw new Refused(
+        `${title}: the guarantee is above the limit.`,
+        'Lower it, or raise the limit.',
+        '',
+      )
+  return quotaConfig({ name: role.name, quota })
 }
 
 /**

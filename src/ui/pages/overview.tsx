@@ -53,8 +53,8 @@ export function OverviewPage({ view, frame }: PageProps<OverviewView>) {
             counts={frame.ended}
             always={['TASK_FINISHED', 'TASK_FAILED']}
             link={(state) =>
-              state === 'TASK_ERROR' && view.refusals
-                ? `#${view.refusals}`
+              state === 'TASK_ERROR'
+                ? view.refusals && `#${view.refusals}`
                 : `#/tasks?tab=${endedTabs[state] ?? 'failed'}`
             }
           />
@@ -122,7 +122,8 @@ interface FiguresProps {
   readonly counts: Readonly<Partial<Record<string, number>>>
   /** States that are shown even if they are empty. */
   readonly always: readonly string[]
-  readonly link: (state: string) => string
+  /** Undefined if no page lists them, as for the refused launches of a framework that has ended. */
+  readonly link: (state: string) => string | undefined
 }
 
 function Figures({ title, counts, always, link }: FiguresProps) {

@@ -54,7 +54,12 @@ export function RolesPage({ view, location }: PageProps<RolesView>) {
   const quota = (name: Amount['name'], look: string): Column<RoleRow> => ({
     title: resourceNames[name],
     look,
-    cell: (row) => <Quota of={of(row, name)} />,
+    cell: (row) => (
+      <>
+        <span class="phone-only muted">{resourceNames[name]} </span>
+        <Quota of={of(row, name)} />
+      </>
+    ),
   })
   const columns: readonly Column<RoleRow>[] = [
     {
@@ -68,12 +73,12 @@ export function RolesPage({ view, location }: PageProps<RolesView>) {
         </b>
       ),
     },
-    quota('cpus', 'cell below-wide quotas'),
-    quota('mem', 'quotas'),
+    quota('cpus', 'cell line quotas'),
+    quota('mem', 'cell line quotas'),
     ...(['disk', 'gpus'] as const)
       .filter((name) => view.rows.some((row) => of(row, name)))
-      .map((name) => quota(name, 'quotas lesser')),
-    { title: 'Weight', look: 'number minor', cell: ({ weight }) => exact.format(weight) },
+      .map((name) => quota(name, 'cell line quotas lesser')),
+    { title: 'Weight', look: 'number minor cell line', cell: ({ weight }) => exact.format(weight) },
     {
       title: 'Frameworks',
       look: 'number minor',

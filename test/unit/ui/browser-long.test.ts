@@ -54,6 +54,7 @@ if (chromium === undefined) {
         if (!nameless.has(address))
           await page
             .getByText(/<img src=x onerror/)
+            .filter({ visible: true })
             .first()
             .waitFor()
         assert.is(await page.locator('main img, main script').count(), 0, address)

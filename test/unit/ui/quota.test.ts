@@ -41,6 +41,15 @@ test('a text that is not an amount is refused', () => {
     )
 })
 
+test('a guarantee above its limit is refused in the words of the form', () => {
+  const withCpus = (cpus: string) => ({ ...texts, guarantees: { cpus } })
+  assert.throws(
+    () => changedQuota(role(), texts, withCpus('81')),
+    /CPUs: the guarantee is above the limit/,
+  )
+  assert.equal(changedQuota(role(), texts, withCpus('80'))?.guarantees.cpus, { value: 80 })
+})
+
 test('the form has fields for all resources of the quota', () => {
   assert.equal(
     quotaFields(role()).map(([name]) => name),

@@ -241,6 +241,11 @@ if (chromium === undefined) {
     assert.is(await alert.getAttribute('href'), '#/frameworks/f-3')
     await link(/^70 ?refused$/).click()
     await see('2 registered frameworks that match, of 7')
+
+    for (const id of ['f-3', 'f-4'])
+      frameworks.set(id, { ...frameworks.get(id)!, failed_operations: [] })
+    await go('/')
+    await page.locator('a:not([href])', { hasText: /^70 ?refused$/ }).waitFor()
   })
 
   test('"Find anything" leads to all matches, and to entities', slow, async () => {

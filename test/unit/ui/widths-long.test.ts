@@ -82,6 +82,13 @@ if (chromium === undefined) {
     )
   })
 
+  test('on a phone, a role keeps its amounts and its weight, with their names', slow, async () => {
+    await page.setViewportSize({ width: 390, height: 900 })
+    await moveTo(page, '/roles')
+    const row = page.getByRole('table', { name: 'Roles' }).locator('tbody tr').first()
+    assert.match(await row.ariaSnapshot(), /CPUs .*Memory .*Weight \d/)
+  })
+
   test('the parts of the header keep clear of each other', slow, async () => {
     for (const width of [390, 600, 640, 641, 1000]) {
       await page.setViewportSize({ width, height: 900 })
