@@ -173,7 +173,7 @@ asRoot('a member runs frameworks, and a signal reaches them', slow, async () => 
   await mover.says(/service-1 TASK_RUNNING/)
   mover.child.kill('SIGTERM')
   await mover.ends(/TASK_RUNNING/, 143)
-  const { code, stderr } = await meseta(['framework', 'teardown', 'mover', '--yes'], ann)
+  const { code, stderr } = await meseta(['framework', 'teardown', 'moving', '--yes'], ann)
   assert.is(code, 0, stderr)
 })
 
