@@ -28,10 +28,6 @@ process.stdout.write(`Recorded ${version} in test/. Commit it.\n`)
 
 async function recordOffered(): Promise<void> {
   writeFileSync(join(root, 'test', 'data', 'released.txt'), `${(await offered()).join('\n')}\n`)
-  // The exceptions concern the previous list. Only the file's heading stays.
-  const accepted = join(root, 'test', 'compat-accepted.txt')
-  const [heading = ''] = readFileSync(accepted, 'utf8').split('\n\n')
-  writeFileSync(accepted, `${heading.trimEnd()}\n`)
 }
 
 async function recordCluster(): Promise<void> {
