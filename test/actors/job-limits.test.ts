@@ -116,6 +116,20 @@ test('the status of a task that cannot enter its workdir is explained', async ()
   await stop()
 })
 
+test('the status of a program that is not found names the line ends of a script', async () => {
+  const { call, run, reaches, processes, stop } = await world({
+    j: { command: ['./s.sh'], retries: 0 },
+  })
+  processes.script(({ env }) => env?.MESETA_JOB !== undefined, { runMs: 10, exitCode: 127 })
+  await call('START_JOB')
+  await reaches('failed')
+  assert.is(
+    (await run()).reason,
+    'Command exited with status 127: probably a program is missing on a1, or a script has Windows line ends (CRLF)',
+  )
+  await stop()
+})
+
 test('a run counts for the member who started it, who is told whose job it is', async () => {
   const guarded = { authenticate: true, acls: JSON.stringify({ teams: { red: ['ann', 'amy'] } }) }
   const w = await WorkWorld.start({ agents: 1, master: guarded, agent: guarded })

@@ -376,7 +376,9 @@ function reasonOf(document: JobDocument, { host }: TaskRecord, status: TaskStatu
     return `${said} (on ${host})`
   if (status.state === 'TASK_KILLED' && exitStatusOf(status) === 0)
     return `${said} after it was told to stop, so it does not count as finished`
-  if (exitStatusOf(status) === NOT_FOUND) return `${said}: probably a program is missing on ${host}`
+  // The kernel takes a CR after "#!/bin/sh" for a part of the program's name.
+  if (exitStatusOf(status) === NOT_FOUND)
+    return `${said}: probably a program is missing on ${host}, or a script has Windows line ends (CRLF)`
   // The program may exit with this status too.
   return workdir !== undefined && image === undefined && exitStatusOf(status) === CANNOT_ENTER
     ? `${said}: probably the workdir ${workdir} is missing on ${host}, or closed to its user`
