@@ -40,7 +40,9 @@ export function containerOf(
   task: TaskDescription,
   { isInGroup, volumes: added = [], ...more }: ContainerAdditions = {},
 ): ContainerInfo | undefined {
-  const { command, args, image, image_user, stop_signal, workdir, output_max } = task
+  const { command, args, image, image_user, workdir, output_max } = task
+  // As in Docker. Documents do not store this default, because a new field would replace their instances.
+  const { stop_signal = image === undefined ? undefined : 'image' } = task
   const rlimit_info = rlimitInfoOf(task)
   const linux_info = {
     ...linuxInfoOf(task),

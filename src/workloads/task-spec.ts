@@ -175,7 +175,7 @@ const surroundings = {
    * sandbox; with `image`, its WORKDIR or `/`.
    */
   workdir: optional(workdir),
-  /** Sent in place of SIGTERM; `image` means the STOPSIGNAL of the image. */
+  /** Default: `image`, which means the STOPSIGNAL of the image. Without either, SIGTERM. */
   stop_signal: optional(stopSignal),
   ...linuxFields,
   /** The size at which `stdout` and `stderr` are rotated. Default: the agent's setting. */

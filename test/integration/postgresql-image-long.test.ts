@@ -67,15 +67,16 @@ async function instance() {
   return JSON.parse(await as('operator', 'service', 'info', 'db', '-o', 'json')).instances[0]
 }
 
+async function psql(text: string): Promise<string> {
+  const port = String((await instance()).ports.sql)
+  const args = ['-h', '127.0.0.1', '-p', port, '-U', 'postgres', '-Atc', text]
+  const env = { ...process.env, PGPASSWORD: password }
+  return (await promisify(execFile)(`${bin}/psql`, args, { env })).stdout.trim()
+}
+
 /** Retries until the server answers. */
 function sql(text: string): Promise<string> {
-  const ask = async () => {
-    const port = String((await instance()).ports.sql)
-    const args = ['-h', '127.0.0.1', '-p', port, '-U', 'postgres', '-Atc', text]
-    const env = { ...process.env, PGPASSWORD: password }
-    return (await promisify(execFile)(`${bin}/psql`, args, { env })).stdout.trim()
-  }
-  return until(ask, { what: `the server to answer "${text}"`, ...patient })
+  return until(() => psql(text), { what: `the server to answer "${text}"`, ...patient })
 }
 
 let scheduler: Running | undefined
@@ -119,7 +120,12 @@ withServer(
       const backup = join(directory, 'registry.json')
       await as('admin', 'registry', 'save', backup)
 
+      // After SIGTERM the server would wait for this client until it is killed.
+      const lingering = psql('select pg_sleep(600)').catch((error: Error) => error.message)
+      const sleepers = "select count(*) from pg_stat_activity where wait_event = 'PgSleep'"
+      await until(async () => (await sql(sleepers)) === '1', { what: 'the client', ...patient })
       await apply(document(archive, 30))
+      assert.match(await lingering, 'terminating connection due to administrator command')
       const isUpdated = async () => (await sql('show max_connections')) === '30'
       await until(isUpdated, { what: 'the new version', ...patient })
       await moreRows('after the update')

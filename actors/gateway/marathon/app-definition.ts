@@ -38,7 +38,7 @@ export function stampOf({ env }: ServiceDocument): string | undefined {
 
 /** Without `after`. @param stamp see `stampOf` */
 export function documentOf(app: App, stamp: string | undefined): Record<string, unknown> {
-  // Marathon's default is DOCKER, but that type would change the directory and the stop signal of stored apps.
+  // Marathon's default is DOCKER, but that type would change the documents of stored apps.
   const container = { type: 'MESOS', ...app.container }
   const found = { app: { ...app, container }, name: nameOf(app.id), after: [], notes: [] }
   const { document } = fromMarathon(found)

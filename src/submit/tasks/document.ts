@@ -10,7 +10,6 @@ import { attributesOf, describeTask, isHostVolume, portsOf } from './container.t
 import { healthDocument } from './health.ts'
 import { withShortMounts } from './mounts.ts'
 import { taskSettings } from './options.ts'
-import { withImageSignal } from './process.ts'
 
 const { fetch, volume, mount, secret, user, health, kill_grace } = taskSettings
 
@@ -147,7 +146,9 @@ function taskFields(options: Options, words: readonly string[]): object {
       `For a path: --health http://localhost${options.health}. For a program: --health "exec ${options.health}"`,
     )
   return {
-    ...withImageSignal(task),
+    // It is the default, but stored services have this field, and the same options must not replace them.
+    ...(task.image !== undefined && task.command === undefined && { stop_signal: 'image' }),
+    ...task,
     ...variableFields(options),
     cpus,
     mem,

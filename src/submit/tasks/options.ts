@@ -97,7 +97,7 @@ export const taskSettings = {
     { default: '10s', onlyWith: 'health' },
   ),
   stop_signal: option.text(
-    "signal that asks a task to end, or 'image' for the image's own (default: the image's if its own command runs, otherwise SIGTERM)",
+    "signal that asks a task to end, or 'image' for the image's own (default: the image's, otherwise SIGTERM)",
     'SIGNAL',
   ),
   output_max: option.text(

@@ -44,9 +44,3 @@ export function processOf(
     ...(size !== undefined && { output_max: size.value }),
   }
 }
-
-/** An image's own command gets the image's own stop signal, as in docker. */
-export function withImageSignal<Task extends TaskDescription>(task: Task): Task {
-  const isImagesOwn = task.image !== undefined && task.command === undefined
-  return isImagesOwn ? { stop_signal: 'image', ...task } : task
-}

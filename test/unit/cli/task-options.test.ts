@@ -65,6 +65,26 @@ test('the same options give a task, a service and a job the same container and l
   }
 })
 
+test("a task gets its image's stop signal, unless it names one", () => {
+  const image = 'docker://postgres:18'
+  const ofDocument = (fields: object) => {
+    const read = service.read({ image, ...fields })
+    assert.ok(read.ok)
+    return [read.value.stop_signal, containerOf(read.value)?.stop_signal]
+  }
+  // A new field in a stored document would replace its instances.
+  assert.equal(ofDocument({}), [undefined, 'image'])
+  assert.equal(ofDocument({ command: 'postgres -N 20' }), [undefined, 'image'])
+  assert.equal(ofDocument({ stop_signal: 'TERM' }), ['SIGTERM', 'SIGTERM'])
+  const ofOptions = (given: object) => [
+    singleWork(runWith(given, ['postgres'])).specs[0].container?.stop_signal,
+    ...[asService, asJob].map((read) => containerOf(read(given, ['postgres']))?.stop_signal),
+  ]
+  assert.equal(ofOptions({ image }), ['image', 'image', 'image'])
+  assert.equal(ofOptions({ image, stop_signal: 'SIGHUP' }), ['SIGHUP', 'SIGHUP', 'SIGHUP'])
+  assert.equal(ofOptions({}), [undefined, undefined, undefined])
+})
+
 test('a workdir without an image becomes a part of the command and of its check', () => {
   const given = { workdir: '/home/ann', health: './check' }
   const [spec] = singleWork(runWith(given, ['./fit', 'a'])).specs

@@ -30,6 +30,7 @@ test('images, volumes and networks are written as with docker', () => {
   assert.equal(container, {
     type: 'MESOS',
     mesos: { image: { type: 'DOCKER', docker: { name: 'docker://debian:12' } } },
+    stop_signal: 'image',
     volumes: [{ host_path: '/srv/data', container_path: '/data', mode: 'RO' }],
     network_infos: [{ name: 'bridge' }],
   })

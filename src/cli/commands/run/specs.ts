@@ -8,7 +8,6 @@ import { containerOf, describeTask, portsOf } from '../../../submit/tasks/contai
 import { type PlacementOptions, volumesWanted } from '../../../submit/tasks/feasibility.ts'
 import { healthOf } from '../../../submit/tasks/health.ts'
 import type { RunOptions } from '../../../submit/tasks/options.ts'
-import { withImageSignal } from '../../../submit/tasks/process.ts'
 import { secretsOf } from '../../../submit/tasks/secrets.ts'
 import { variablesOf } from '../../../submit/variables.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
@@ -89,7 +88,7 @@ export function specOf(
     ...(gpus > 0 && { gpus }),
     ...(volumes.length > 0 && { volumes }),
     ...(publish.length > 0 && { publish }),
-    ...containerOf(options, withImageSignal(task), additions),
+    ...containerOf(options, task, additions),
     ...(healthCheck !== undefined && { healthCheck }),
     env: { ...(tty && { TERM: terminal.env.TERM ?? 'xterm' }), ...env },
     ...(user !== '' && { user }),
