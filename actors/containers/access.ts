@@ -112,8 +112,8 @@ export function sharesGroup({ uid, gid }: Pick<SpawnOptions, 'uid' | 'gid'>): bo
 }
 
 /**
- * Makes way for a process without an image. Call it when the container is prepared: until then, no other
- * task of its user may be able to change what root works on.
+ * Makes way for a process without an image, and hides the processes of other users from a team. Call it when
+ * the container is prepared: until then, no other task of its user may be able to change what root works on.
  */
 export async function withAccess<Options extends Partial<SpawnOptions>>(
   options: Options,
@@ -121,9 +121,13 @@ export async function withAccess<Options extends Partial<SpawnOptions>>(
   config: Pick<ContainerConfig, 'linked' | 'confinement' | 'builtInUser'>,
   support: HostSupport | undefined,
   ports: Ports,
-): Promise<Options & Pick<SpawnOptions, 'reachable' | 'unmountedBelow'>> {
-  const opened = await withOwnFiles(options, run, config, support, ports)
+): Promise<Options & Pick<SpawnOptions, 'reachable' | 'unmountedBelow' | 'hidesProcesses'>> {
   const canMount = support?.workDir !== undefined && support.missing.mounts === undefined
+  const opened = {
+    ...(await withOwnFiles(options, run, config, support, ports)),
+    // Command lines often hold passwords.
+    ...(canMount && config.confinement !== undefined && { hidesProcesses: true as const }),
+  }
   if (config.builtInUser === undefined || !canMount) return opened
   const ways = await waysOfBuiltInUsers(support, ports.disk)
   return ways.length === 0

@@ -106,6 +106,11 @@ export interface SpawnOptions {
     /** Devices that it may open there, whatever their mode on the host. */
     readonly granted?: readonly string[]
   }
+  /**
+   * It gets a /proc that shows only the processes of its own user, unless that user is root. Needs the same
+   * as `mounts`. Before Linux 5.8, or in a container that forbids this mount, it keeps the host's /proc.
+   */
+  readonly hidesProcesses?: true
   /** Keeps it and all that it starts from other devices. Only with `record`; needs root on Linux. */
   readonly deviceFilter?: DeviceFilter
   /** Paths of namespaces that it joins. Only with `record`; needs root on Linux. */

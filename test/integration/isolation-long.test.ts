@@ -45,7 +45,7 @@ const cluster = clusterFor(test, {
   },
 })
 
-interface Wanted extends Pick<TaskInfo, 'container' | 'limits'> {
+interface Wanted extends Pick<TaskInfo, 'container' | 'limits' | 'health_check'> {
   readonly role?: string
   readonly user?: string
   readonly on?: string
@@ -326,6 +326,32 @@ asRoot(
     assert.equal(readableBy(stranger), [])
   },
 )
+
+asRoot("a team's task, its health check and its sessions see only their user", slow, async () => {
+  const users = 'ps -eo user:20= | sort -u | xargs'
+  assert.match(await said(users, { user: 'daemon' }), /root/, 'outside teams')
+  await setTeam('lab', { users: ['daemon'] })
+  // Only the team's own user has mounts that a check or a session joins.
+  for (const [role, user] of [
+    ['shop', 'team-shop'],
+    ['lab', 'daemon'],
+  ] as const) {
+    const command = { value: `${users} > checked.new; mv checked.new checked` }
+    const health_check = { type: 'COMMAND', command, delay_seconds: 0.2 } as const
+    const waiting = 'until [ -e checked ]; do sleep 0.1; done'
+    const id = await started(`${users}; ${waiting}; cat checked`, { role, user, health_check })
+    assert.is(outputOf(id), `${user}\n${user}\nready`)
+    const session = new Running(['task', 'exec', id, '--', 'sh', '-c', users], {
+      MESETA_NATS_URL: cluster().natsUrl,
+    })
+    assert.is((await session.ended).stdout, `${user}\n`)
+    await stop(id)
+  }
+  await setTeam('lab', { users: [] })
+  const executor = await launch(users, { role: 'shop', isExecutor: true })
+  await ended(executor)
+  assert.is(outputOf(executor), 'team-shop')
+})
 
 asRoot("an image gives a team neither root nor the host's devices", slow, async () => {
   const layer = temporaryDirectory('layer')

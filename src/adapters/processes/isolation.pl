@@ -7,7 +7,7 @@
 use strict;
 use POSIX ();
 use Fcntl;
-use Errno qw(EINTR ENOENT ENOTSUP);
+use Errno qw(EACCES EBUSY EINTR EINVAL ENOENT ENOTSUP EPERM);
 my ($mount, $unshare, $setns, $prctl, $capget, $capset, $prlimit, $mknodat, $bpf, $ioctl, $ppoll) = split /,/, shift;
 my $O_CLOEXEC = 02000000;
 my ($bind, $recursive, $remount, $slave) = (0x1000, 0x4000, 0x20, 0x80000);
@@ -167,6 +167,11 @@ my %steps = (
   find => sub {
     my $path = shift @{ $_[0] };
     push @sources, POSIX::open($path, $pathOnly) // give_up("mount $path");
+  },
+  proc => sub {
+    return if call($mount, 'proc', '/proc', 'proc', flags_of('nosuid,nodev,noexec'), shift @{ $_[0] });
+    # The command keeps the host's /proc on an old kernel, and in a container that forbids this mount.
+    grep { $! == $_ } EINVAL, EBUSY, EPERM, EACCES or give_up('mount /proc');
   },
   # In a namespace that a task controls, the same path could lead to a directory that only root can reach.
   enter => sub {

@@ -11,7 +11,7 @@ import {
   type SpawnOptions,
 } from '../../runtime/ports.ts'
 import { inGroups } from './cgroups.ts'
-import { byParent, restrictionsOf } from './perl-isolation.ts'
+import { byParent, ownProcessesOnly, restrictionsOf } from './perl-isolation.ts'
 import { openOutput } from './start-process.ts'
 import { asUser, ownVariables, plain } from './user-command.ts'
 
@@ -48,21 +48,24 @@ fi
 shift 2
 exec "$@"`
 
+/** The mount fails on an old kernel, and in a container that forbids it. */
+const hidingProcesses = `mount -t proc -o nosuid,nodev,noexec,${ownProcessesOnly} proc /proc 2> /dev/null; exec "$@"`
+
 /** The working directory must be entered again, because the process still uses the host's. */
 const entering = 'cd "$1" || exit 126; shift; exec "$@"'
 
 export function needsNamespaces(options: SpawnOptions): boolean {
-  const { mounts, reachable, hiddenDevices, deviceFilter, namespaces, rights } = options
-  return (
-    (mounts ?? reachable ?? hiddenDevices ?? deviceFilter ?? namespaces ?? rights) !== undefined
-  )
+  const { mounts, reachable, hiddenDevices, hidesProcesses } = options
+  const { deviceFilter, namespaces, rights } = options
+  const ownMounts = mounts ?? reachable ?? hiddenDevices ?? hidesProcesses
+  return (ownMounts ?? deviceFilter ?? namespaces ?? rights) !== undefined
 }
 
 export async function withNamespaces(options: SpawnOptions): Promise<SpawnOptions> {
   const { mounts, reachable, namespaces, deviceFilter, rights = {}, ...others } = options
   if (options.hiddenDevices !== undefined || (deviceFilter && 'rules' in deviceFilter))
     throw new ProcessError('DENIED', 'cannot hide devices without the launcher in Perl')
-  const { uid, gid = uid, groups = [], ...rest } = others
+  const { uid, gid = uid, groups = [], hidesProcesses, ...rest } = others
   const privileges = privilegesOf(rights)
   let command = plain(rest)
   if (uid !== undefined && gid !== undefined) {
@@ -77,7 +80,8 @@ export async function withNamespaces(options: SpawnOptions): Promise<SpawnOption
   if (reachable !== undefined) command = ['/bin/sh', '-c', entering, 'sh', rest.cwd, ...command]
   for (const [parent, names] of byParent(reachable ?? []))
     command = ['/bin/sh', '-c', showing, 'sh', parent, names.join('/'), ...command]
-  if (mounts !== undefined || reachable !== undefined) {
+  if (hidesProcesses) command = ['/bin/sh', '-c', hidingProcesses, 'sh', ...command]
+  if ((mounts ?? reachable ?? hidesProcesses) !== undefined) {
     const places = (mounts ?? []).flatMap((each) => [
       each.source,
       each.target,

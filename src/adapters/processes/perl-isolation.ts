@@ -24,6 +24,12 @@ const usageCalls: Partial<Record<string, string>> = { x64: '61,228', arm64: '260
 
 const execve: Partial<Record<string, number>> = { x64: 59, arm64: 221 }
 
+/**
+ * The option of a /proc that hides other users. Only kernels since 5.8 know this word. Older kernels take
+ * the number 2 instead, but some of them would apply it to the host's /proc too.
+ */
+export const ownProcessesOnly = 'hidepid=invisible'
+
 export const systemPerl = '/usr/bin/perl'
 
 /** Elsewhere the programs of util-linux do it (namespaces.ts). */
@@ -67,12 +73,15 @@ export function restrictionsOf({ readOnly, opensDevices = true }: Mount): string
  * lead it to the files of others.
  */
 export function stepsOf(options: SpawnOptions): string[] {
-  const { namespaces, mounts, reachable, hiddenDevices, deviceFilter, rights = {} } = options
+  const { namespaces, mounts, reachable, hiddenDevices, hidesProcesses } = options
+  const { deviceFilter, rights = {} } = options
   const steps: Array<readonly (string | number)[]> = []
   if (namespaces?.net !== undefined) steps.push(['join', namespaces.net])
   if (namespaces?.mount !== undefined) steps.push(['join', namespaces.mount])
-  if ((mounts ?? reachable ?? hiddenDevices) !== undefined) steps.push(['separate'])
+  if ((mounts ?? reachable ?? hiddenDevices ?? hidesProcesses) !== undefined)
+    steps.push(['separate'])
   for (const { source } of mounts ?? []) steps.push(['find', source])
+  if (hidesProcesses) steps.push(['proc', ownProcessesOnly])
   if (hiddenDevices) {
     const { copy, paths, granted = [] } = hiddenDevices
     steps.push(['hide', copy, paths.join('\n'), granted.join('\n')])

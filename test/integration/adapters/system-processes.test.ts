@@ -469,6 +469,20 @@ for (const [how, subject] of Object.entries(kinds)) {
     assert.is(readFileSync(stdoutPath, 'utf8'), 'own\n640\n')
     assert.equal(readdirSync(closed), ['other', 'own'])
   })
+
+  withMounts(`${how}: a process can be kept from seeing those of other users`, async () => {
+    const directory = temporaryDirectory('processes')
+    const ids = { uid: 65534, gid: 65534, groups: [65534], env: { PATH: '/usr/bin:/bin' } }
+    const script = `stat -c %u /proc/$$/ /proc/${process.pid}/`
+    const ownersSeen = async (name: string, more: { hidesProcesses?: true }) => {
+      const record = join(directory, name)
+      const stdoutPath = `${record}.out`
+      await (await subject.spawn(shell(script, { record, stdoutPath, ...ids, ...more }))).exited
+      return readFileSync(stdoutPath, 'utf8')
+    }
+    assert.is(await ownersSeen('hidden', { hidesProcesses: true }), '65534\n')
+    assert.is(await ownersSeen('plain', {}), '65534\n0\n', "the host's /proc stays as it was")
+  })
 }
 
 const changesOfUser = {
