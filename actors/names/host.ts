@@ -92,19 +92,26 @@ export class NamesHost {
       if (status !== undefined && JSON.stringify(status.job) !== JSON.stringify(this.#job)) {
         // It is from another release, or has other options. Its rules stay for its successor.
         processes.kill(status.pid, 'SIGKILL', false)
+        // At once, because the tasks' lookups fail after 10 s, and the agent may wait longer for a broker.
+        await this.#startResolver(STOP_MS)
         return undefined
       }
     }
-    if (status !== undefined || clock.monotonic() < this.#startMs) return status
+    if (status === undefined && clock.monotonic() >= this.#startMs) await this.#startResolver(0)
+    return status
+  }
+
+  /** @param waitMs for the end of the former resolver */
+  async #startResolver(waitMs: number): Promise<void> {
+    const { processes, clock } = this.#ports
     this.#startMs = Number.POSITIVE_INFINITY
     const again = () => {
       this.#startMs = clock.monotonic() + RESTART_MS
     }
-    const options = { ...resolverCommand(this.#job), detached: true, stderrPath: this.#files.log }
-    const started = processes.spawn(options)
+    const command = resolverCommand(this.#job, waitMs)
+    const started = processes.spawn({ ...command, detached: true, stderrPath: this.#files.log })
     started.then(({ exited }) => exited).then(again, again)
     await started
-    return undefined
   }
 
   /**

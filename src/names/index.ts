@@ -18,10 +18,10 @@ export * from './task-files.ts'
 
 const program = installedFile('src/names/main')
 
-/** Starts the resolver, unless one runs for that directory. */
-export function resolverCommand(job: ResolverJob) {
+/** Starts the resolver, unless another one still runs for that directory after `waitMs`. */
+export function resolverCommand(job: ResolverJob, waitMs: number) {
   const loader = program.endsWith('.ts') ? process.execArgv : []
-  const lock = ['--nonblock', '--no-fork', namesFiles(job.directory).lock]
+  const lock = ['--wait', String(waitMs / 1000), '--no-fork', namesFiles(job.directory).lock]
   return {
     command: 'flock',
     args: [...lock, process.execPath, ...loader, program, JSON.stringify(job)],
