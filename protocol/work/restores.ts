@@ -11,8 +11,11 @@ import { homeIds, ReplacedData } from './services.ts'
 
 /** The scheduler reverts a restore whose caller is silent for this long. */
 export const restoreLeaseMs = 20_000
-/** How many earlier restores of a service can be undone. */
+/** How many earlier restores of the same data can be undone. */
 export const replacedDataMax = 3
+
+/** `name` refers to named storage. */
+const named_storage = Type.Optional(Type.Boolean())
 
 /** By a directory of the host's agent. */
 const fullDisk = Type.Object({ hostname: Type.String(), path: Type.String() })
@@ -54,6 +57,8 @@ export const StartRestore = answered(
   {
     start_restore: Type.Object({
       name,
+      /** Only with the source `replaced`. */
+      named_storage,
       /**
        * `storage`: transfers bring the files. `dump` and `state`: the caller loads the data into
        * running instances. `replaced`: the data that an earlier restore has replaced.
@@ -87,6 +92,7 @@ export const ContinueRestore = answered(
   {
     continue_restore: Type.Object({
       name,
+      named_storage,
       id: Type.String(),
       /** Send `load` before the first write to the running instances. */
       step: Type.Optional(Type.Enum(['switch', 'load', 'commit', 'revert'])),
@@ -101,10 +107,11 @@ export const ContinueRestore = answered(
 
 export const DiscardReplacedData = answered(
   'DISCARD_REPLACED_DATA',
-  'Deletes the data that restores of a service have replaced.',
+  'Deletes the data that restores of a service or of named storage have replaced.',
   {
     discard_replaced_data: Type.Object({
       name,
+      named_storage,
       /** Default: all. */
       number: Type.Optional(Uint32),
     }),

@@ -9,6 +9,7 @@ import { list } from '../schemas/paging.ts'
 import { Double, mapOf, named, Uint32 } from '../schemas/schema.ts'
 import type { Volume } from '../v1/resources.ts'
 import { identified, name } from './fields.ts'
+import { ReplacedData } from './services.ts'
 
 const storage = Type.Object({
   /** With its role, like the name of a service. */
@@ -36,6 +37,8 @@ const storage = Type.Object({
   former_services: Type.Array(Type.String()),
   /** A task has it now. */
   used: Type.Boolean(),
+  /** The data that it had before its own restores. Oldest first. */
+  replaced: Type.Optional(Type.Array(ReplacedData)),
 })
 export interface WorkStorage extends Static<typeof storage> {}
 export const WorkStorage = named<WorkStorage>('Work.Storage', storage)

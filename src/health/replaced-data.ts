@@ -3,7 +3,10 @@ import type { ServiceState } from '../../protocol/work/index.ts'
 import { timestamp } from '../terminal/times.ts'
 import { type Problem, problem } from './problems.ts'
 
-export function replacedNotices({ name, replaced = [] }: ServiceState): Problem[] {
+export function replacedNotices({
+  name,
+  replaced = [],
+}: Pick<ServiceState, 'name' | 'replaced'>): Problem[] {
   if (replaced.length === 0) return []
   const all = replaced.map(
     ({ number, replaced: seconds, hosts }) =>

@@ -127,20 +127,28 @@ test('lost data comes back from a live copy only by its name', slow, async () =>
   assert.equal(await contents(), saved)
 })
 
-test('data that exists is replaced only by force, and for good only with --yes', slow, async () => {
-  for (const path of await files()) writeFileSync(path, 'later')
-  await run('store set greeting later --service shop')
-  const restore = `backup restore-data ${file} redis web shop nightly`
-  await run(restore)
-  assert.match(
-    (await attempt(`${restore} --force`)).stderr,
-    /--yes.*storage results, without an undo/,
-  )
-  assert.equal(await contents(), ['later', 'later', 'later', 'later'])
-  await run(`${restore} --force --yes`)
-  assert.equal(await contents(), saved)
-  assert.is(await run('store get greeting --service shop'), 'saved')
-})
+test(
+  'data that exists is replaced only by force, and named storage has an undo too',
+  slow,
+  async () => {
+    for (const path of await files()) writeFileSync(path, 'later')
+    await run('store set greeting later --service shop')
+    const restore = `backup restore-data ${file} redis web shop nightly`
+    await run(restore)
+    assert.match(
+      (await attempt(`${restore} --force`)).stderr,
+      /--yes.*replaces the data of the storage results/,
+    )
+    assert.equal(await contents(), ['later', 'later', 'later', 'later'])
+    await run(`${restore} --force --yes`)
+    assert.equal(await contents(), saved)
+    assert.is(await run('store get greeting --service shop'), 'saved')
+    assert.match(await run('storage ls'), '"meseta backup undo @results" brings it back')
+    await run('backup undo @results')
+    assert.equal(await contents(), saved.with(1, 'later'))
+    assert.match(await run('backup discard @results'), 'deleting the replaced data 2 of @results')
+  },
+)
 
 test('--stale saves the last replica of a state', slow, async () => {
   const trio = { ...work.service.shop, storage: '20MB', count: 3, state_replicas: 3 }

@@ -104,6 +104,10 @@ test('a saved file restores the data, and a damaged one changes nothing', async 
   await run(...restore)
   assert.is(readFileSync(inVolume('rows'), 'utf8'), 'saved')
   assert.is(statSync(inVolume('rows')).mode & 0o777, 0o600)
+  for (const rows of ['later', 'saved']) {
+    await run('backup', 'undo', 'kept')
+    assert.is(readFileSync(inVolume('rows'), 'utf8'), rows)
+  }
 
   writeFileSync(file, '[service.other]\nstorage = "10MB"\ncount = 0\ncommand = "true"\n')
   await run('apply', '-f', file)

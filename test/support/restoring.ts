@@ -124,6 +124,23 @@ export class RestoringCluster {
     }
   }
 
+  /** Begins what `service restore` does. Resolves with a function that takes it a step further. */
+  async beginLoad(files: Contents, fields: { name?: string; [field: string]: unknown } = {}) {
+    const volumes = Object.fromEntries(Object.keys(files).map((folder) => [folder, 0]))
+    const data = Buffer.from(JSON.stringify({ isFinal: true, files })).toString('base64')
+    const start = { kind: 'restore', index: 0, volumes, ...fields }
+    const { id } = (await this.call('START_TRANSFER', start)).transfer
+    const call = { name: fields.name ?? 'db', id, piece: 0, data }
+    return async (): Promise<Answer> => (await this.call('CONTINUE_TRANSFER', call)).transfer
+  }
+
+  /** Does what `service restore` does. Resolves with the transfer when it has ended. */
+  async load(...request: Parameters<RestoringCluster['beginLoad']>): Promise<Answer> {
+    const next = await this.beginLoad(...request)
+    await this.w.until(async () => (await next()).phase === 'ended')
+    return next()
+  }
+
   /** Takes a restore to its next step, and resolves with its state. */
   async step(id: string, step?: string): Promise<Answer> {
     return (await this.call('CONTINUE_RESTORE', { id, step })).restore

@@ -164,9 +164,16 @@ export function needsOfCall(
         ...needs.toForget(name, service?.document.homes),
       ]
     case 'CONTINUE_PROVISIONAL_VOLUMES':
-    case 'START_RESTORE':
-    case 'DISCARD_REPLACED_DATA':
       return needs.toTransfer({ name, kind: 'restore', index: 0 })
+    case 'START_RESTORE':
+    case 'DISCARD_REPLACED_DATA': {
+      const subject = 'start_restore' in call ? call.start_restore : call.discard_replaced_data
+      const { named_storage = false } = subject
+      return needs.toTransfer({ name, named_storage, kind: 'restore', index: 0 })
+    }
+    case 'CONTINUE_RESTORE':
+      // Only the login that has started it gets an answer.
+      return call.continue_restore.named_storage ? [] : of(service, toStart)
     case 'CREATE_STORAGE':
       return [[`storage.${name}`, toCreate(roles)]]
     case 'FORGET_NAMED_STORAGE': {

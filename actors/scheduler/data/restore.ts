@@ -1,6 +1,6 @@
 /**
- * The record of the restores of one service: the open one, what is left to revert or delete, and the
- * data that earlier ones have replaced. transfers/restore.ts has its state machine.
+ * The record of the restores of one service or named storage: the open one, what is left to revert or
+ * delete, and the data that earlier ones have replaced. transfers/restore.ts has its state machine.
  */
 import type { Payload } from '../../../protocol/schemas/message.ts'
 import type { FullDisk, StartRestore, WorkRestore } from '../../../protocol/work/index.ts'
@@ -9,6 +9,11 @@ import type { Data } from './subjects.ts'
 export const restorePrefix = 'data-restore/'
 
 export type RestoreRequest = Payload<typeof StartRestore>['start_restore']
+
+/** The name of the record. Named storage has an `@`, because a service may have the same name. */
+export function restoreNameOf(subject: Pick<RestoreRequest, 'name' | 'named_storage'>): string {
+  return subject.named_storage ? `@${subject.name}` : subject.name
+}
 
 /** Other contents of volumes, which their agent keeps beside them. */
 export interface Snapshot extends Data {
@@ -23,6 +28,7 @@ export interface Swap extends Data {
 
 export interface OpenRestore
   extends Pick<RestoreRequest, 'source' | 'indexes' | 'number' | 'lost'> {
+  /** The restore of a single transfer has that transfer's id. */
   readonly id: string
   readonly request_id?: string | undefined
   /** The login that started it. */
@@ -64,12 +70,14 @@ export interface LostData extends Data {
 export type Revert = Swap & { readonly is_replicated: boolean }
 
 export interface RestoreRecord {
-  /** Of the service. */
+  /** See `restoreNameOf`. */
   readonly name: string
   /** The last restore of a backup of the cluster before this record was written. */
   readonly restored_ms?: number | undefined
-  /** Since when the service has had its present data, if that comes from a restore. */
-  since_ms?: number
+  /** By title of a holder: since when it has had its present data, if that comes from a restore. */
+  holders_since_ms?: Record<string, number>
+  /** The same for all holders, as records before format 10 have it. */
+  readonly since_ms?: number
   open?: OpenRestore | undefined
   /** How the last one has ended. */
   last?: OpenRestore & {

@@ -4,7 +4,14 @@ import type { LaunchHook } from '../core/groups.ts'
 import { servicePrefix } from '../core/workload.ts'
 import { bindingOf } from './holders.ts'
 import { holdersOfTask } from './mounts.ts'
-import type { LostData, OpenRestore, Replaced, Snapshot, Swap } from './restore.ts'
+import {
+  type LostData,
+  type OpenRestore,
+  type Replaced,
+  restoreNameOf,
+  type Snapshot,
+  type Swap,
+} from './restore.ts'
 import type { DataState } from './state.ts'
 import { type Data, type Holder, includesHolder, isSameHolder } from './subjects.ts'
 
@@ -54,11 +61,14 @@ export function restorerOf(
   )?.record.name
 }
 
-/** The snapshots of replaced data that the service could get back. */
+/** The snapshots of replaced data that the service or the named storage could get back. */
 export function usableSnapshots(state: DataState, name: string, data: Replaced): Snapshot[] {
   const template = state.workloads.get(servicePrefix + name)?.templateToLaunch()
   const mounted = template === undefined ? [] : holdersOfTask(name, template, 0)
-  const isUsed = (holder: Holder) => 'service' in holder || includesHolder(mounted, holder)
+  const isUsed = (holder: Holder) =>
+    'service' in holder ||
+    includesHolder(mounted, holder) ||
+    name === restoreNameOf({ name: holder.storage, named_storage: true })
   return data.snapshots.filter((each) => isCurrent(state, each) && isUsed(each.holder))
 }
 
@@ -72,6 +82,13 @@ export function describeReplaced(state: DataState, data: Replaced): ReplacedData
     : [{ number, replaced: replaced_ms / 1000, hosts: [...new Set(hosts)] }]
 }
 
+/** The field `replaced` of a service or of named storage. @param name of the record */
+export function replacedOf(state: DataState, name: string): { readonly replaced?: ReplacedData[] } {
+  const all = state.restores.get(name)?.record.replaced ?? []
+  const replaced = all.flatMap((data) => describeReplaced(state, data))
+  return replaced.length > 0 ? { replaced } : {}
+}
+
 /**
  * The fields about restores in the state of a service.
  * @param marked the data that a restore in place has left unfinished
@@ -83,19 +100,13 @@ export function restoreStateOf(
   marked: Unrestored[] | undefined,
   isListed: boolean,
 ): { readonly unrestored?: Unrestored[]; readonly replaced?: ReplacedData[] } {
-  const {
-    open,
-    reverts = [],
-    lost = [],
-    replaced: all = [],
-  } = state.restores.get(name)?.record ?? {}
+  const { open, reverts = [], lost = [] } = state.restores.get(name)?.record ?? {}
   const swaps = [...(open && hasSwitched(open) && !isListed ? open.swaps : []), ...reverts]
   const changing = [...swaps.filter((swap) => isCurrent(state, swap)), ...(marked ? [] : lost)].map(
     ({ holder }) => ('index' in holder ? { index: holder.index } : {}),
   )
   const unrestored = [...(marked ?? []), ...changing]
-  const replaced = all.flatMap((data) => describeReplaced(state, data))
-  return { ...(unrestored.length > 0 && { unrestored }), ...(replaced.length > 0 && { replaced }) }
+  return { ...(unrestored.length > 0 && { unrestored }), ...replacedOf(state, name) }
 }
 
 export function hasSwitched({ phase }: Pick<WorkRestore, 'phase'>): boolean {

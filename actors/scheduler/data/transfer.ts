@@ -5,7 +5,8 @@
 
 import type { WorkTransfer } from '../../../protocol/work/index.ts'
 import type { VolumeBinding } from '../core/groups.ts'
-import { type Holder, includesHolder } from './subjects.ts'
+import { restoreNameOf } from './restore.ts'
+import { type Holder, includesHolder, nameOf } from './subjects.ts'
 
 export const transferPrefix = 'transfer/'
 
@@ -70,6 +71,19 @@ export function partsOf(record: TransferRecord): Part[] {
 
 export function subjectOf(record: TransferRecord): Holder {
   return partsOf(record)[0] as Holder
+}
+
+/** The name of the record that has the restores of its subject. */
+export function restoreNameFor(record: TransferRecord): string {
+  return restoreNameOf({
+    name: nameOf(subjectOf(record)),
+    named_storage: record.of_storage === true,
+  })
+}
+
+/** The id of the restore that it brings files for. A transfer without a restore opens its own. */
+export function restoreIdOf({ restore, id }: TransferRecord): string {
+  return restore ?? id
 }
 
 export function isUnderWay({ record: { phase } }: Transfer): boolean {

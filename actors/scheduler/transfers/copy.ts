@@ -7,6 +7,9 @@
  *     move      preparing → copying → stopping → finishing → switching
  *     restore   preparing → copying → stopping → switching              the caller sends the pieces
  *
+ * A restore deletes no data. It sets the present contents aside (restore.ts), or leaves the former
+ * volumes on their host.
+ *
  * Example: a database of 100 GB moves. The first pass copies 100 GB, and the second the 2 GB that
  * have changed meanwhile. The database is down only for the final pass, which copies the last 50
  * MB.
@@ -32,18 +35,31 @@ import type { VolumeBinding } from '../core/groups.ts'
 import type { TransferClaim } from '../data/admit.ts'
 import { transferClaims } from '../data/claims.ts'
 import { bindingOf, setBinding, tasksOfHolders } from '../data/holders.ts'
-import type { Snapshot, Swap } from '../data/restore.ts'
+import {
+  type OpenRestore,
+  type Restore,
+  restorePrefix,
+  type Snapshot,
+  type Swap,
+} from '../data/restore.ts'
 import type { DataState } from '../data/state.ts'
-import { type Holder, type Host, holderText, includesHolder } from '../data/subjects.ts'
-import { isInPlace, partsOf, subjectOf, type Transfer } from '../data/transfer.ts'
+import { type Holder, type Host, holderText, includesHolder, nameOf } from '../data/subjects.ts'
+import {
+  isInPlace,
+  partsOf,
+  restoreIdOf,
+  restoreNameFor,
+  subjectOf,
+  type Transfer,
+} from '../data/transfer.ts'
 import { volumeIds } from '../data/volumes/on-agents.ts'
 import { noteLeft } from '../data/volumes/unused.ts'
 import { type ServiceWorkload, serviceOf } from '../services/workload.ts'
 import { fileUsersOf } from './file-users.ts'
 import { holdersFor } from './parts.ts'
 import { type Order, partsWithStorage, prepare } from './prepare.ts'
-import { saveRestore, swapOf } from './restore.ts'
-import { resumeReverts } from './snapshots.ts'
+import { restoreState, saveRestore, startRestore, swapOf } from './restore.ts'
+import { follow, resumeReverts } from './snapshots.ts'
 import { agentsNow, findSource, findUnrecorded } from './sources.ts'
 import {
   enter,
@@ -132,8 +148,10 @@ export class Copy {
       yield* this.#pass(reader, writer, 'final')
     } else if (writer !== undefined) {
       yield* this.#receive(writer)
-      if (yield* this.#setAside(writer)) return
+      if (record.restore !== undefined && (yield* this.#setAside(writer))) return
       yield* this.#stop()
+      const hasData = partsOf(record).some(({ source }) => source?.used)
+      if (isInPlace(record) && hasData) return yield* this.#replace(writer)
     }
     if (writer !== undefined) yield* this.#switch(writer)
   }
@@ -357,20 +375,62 @@ export class Copy {
   }
 
   /**
-   * For a transfer that belongs to a restore of a whole service (restore.ts): keeps the new
-   * contents as a snapshot beside the present contents, until all instances switch together.
+   * Gives the present volumes their new contents in a restore of its own, which keeps the former
+   * contents for an undo. The tasks stay stopped until it has ended, so a revert loses no write.
+   */
+  *#replace(writer: Side): Steps {
+    const state = this.#state
+    const { record } = this.#transfer
+    const { id, by } = record
+    const name = restoreNameFor(record)
+    // Other instances of the service may be restored at the same time.
+    yield* this.#until(() => !state.transfers.has(state.restores.get(name)?.record.open?.id ?? ''))
+    const subject = { name: nameOf(subjectOf(record)), named_storage: record.of_storage === true }
+    const started = startRestore(state, { ...subject, source: 'storage' }, { id, by })
+    if (!started.ok) throw new TransferFailure(started.error.message, started.error.code)
+    const restore = started.value
+    const open = restore.record.open as OpenRestore
+    follow(state, restore)
+    enter(this.#transfer, 'switching')
+    yield* this.#setAside(writer)
+    this.#check()
+    open.phase = 'checking'
+    yield* this.#commit(restore, open)
+    const { number } = restore.record.replaced.at(-1) ?? {}
+    record.notes.push(
+      `the former data is set aside on ${writer.host}. "meseta backup undo ${name} ${number}" brings it back, and "meseta backup discard ${name} ${number}" deletes it`,
+      ...open.notes,
+    )
+  }
+
+  /** Waits until the restore has switched and committed. @throws TransferFailure if it is reverted */
+  *#commit(restore: Restore, open: OpenRestore): Steps {
+    const { cx, records } = this.#state
+    for (; restore.record.open === open; yield* pause(cx, PAUSE_MS)) {
+      this.#check()
+      if (open.phase === 'switched' && restore.wantsCommit?.id !== open.id)
+        restore.wantsCommit = { id: open.id, discard: false, sinceMs: cx.monotonic() }
+    }
+    const { failure } = restoreState(restore, open.id) ?? {}
+    yield* waitFor((resume) => records.whenWritten(restorePrefix + restore.record.name, resume))
+    if (failure !== undefined) throw new TransferFailure(failure)
+  }
+
+  /**
+   * Keeps the new contents as a snapshot beside the present contents, until the restore (restore.ts)
+   * switches all its volumes together.
    * Returns false if the transfer must switch by itself.
    */
   *#setAside(writer: Side): Steps<boolean> {
     const state = this.#state
     const transfer = this.#transfer
     const { record } = transfer
-    const restore = state.restores.get(record.service)
+    const restore = state.restores.get(restoreNameFor(record))
     const open = restore?.record.open
     const parts = partsOf(record).filter(({ target }) => target !== undefined)
     const staying = parts.filter(({ source, target }) => source?.id === target?.id)
-    if (record.restore === undefined || staying.length === 0) return false
-    if (restore === undefined || open?.id !== record.restore)
+    if (staying.length === 0) return false
+    if (restore === undefined || open?.id !== restoreIdOf(record))
       throw new TransferFailure('its restore has ended', 'CANCELLED')
     const { id, volumes } = writer
     const swaps = staying.map((holder) =>

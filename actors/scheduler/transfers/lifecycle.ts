@@ -13,7 +13,7 @@ import { admit } from '../data/admit.ts'
 import { claimsOn } from '../data/claims.ts'
 import { explainClaim } from '../data/explain.ts'
 import { bindingOf, tasksOfHolders } from '../data/holders.ts'
-import { lostDataOf, restorerOf } from '../data/restores.ts'
+import { lostDataOf, replacedOf, restorerOf } from '../data/restores.ts'
 import { addTransfer, type DataState, removeTransfer } from '../data/state.ts'
 import {
   type Data,
@@ -27,6 +27,8 @@ import {
   isInPlace,
   isUnderWay,
   partsOf,
+  restoreIdOf,
+  restoreNameFor,
   subjectOf,
   type Transfer,
   type TransferRecord,
@@ -180,12 +182,14 @@ function makeWay(
 
 /** Exchanges a piece with the caller, or waits a moment for news. */
 export function continueTransfer(
-  { cx }: DataState,
+  { cx, restores }: DataState,
   transfer: Transfer,
   call: Payload<typeof ContinueTransfer>['continue_transfer'],
   then: (result: ReturnType<typeof exchange>) => void,
 ): void {
   transfer.heardMs = cx.monotonic()
+  const restore = restores.get(restoreNameFor(transfer.record))
+  if (restore?.record.open?.id === transfer.record.id) restore.heardMs = transfer.heardMs
   if (call.cancel) transfer.cancelled = 'it was cancelled'
   const result = exchange(transfer, call)
   if (result.exchanged || transfer.record.phase === 'ended') then(result)
@@ -306,10 +310,10 @@ function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
     record.isDone = true
   } catch (error) {
     if (!(error instanceof TransferFailure)) throw error
-    record.failure = { code: error.code, message: error.message }
-    const restore = state.restores.get(record.service)
-    if (restore && record.restore && restore.record.open?.id === record.restore)
-      revert(state, restore, error.message)
+    const restore = state.restores.get(restoreNameFor(record))
+    const message = error.message + roomAdvice(state, record, error)
+    record.failure = { code: error.code, message }
+    if (restore?.record.open?.id === restoreIdOf(record)) revert(state, restore, error.message)
   }
   const { kind, index, by } = record
   const service = nameOf(subjectOf(record))
@@ -326,6 +330,15 @@ function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
   for (const restore of kind === 'move' ? state.restores.values() : []) follow(state, restore)
   enter(transfer, 'cleaning')
   yield* cleanUp(state, transfer)
+}
+
+/** Repeated restores fill a disk with the data that they have replaced. */
+function roomAdvice(state: DataState, record: TransferRecord, { message }: Error): string {
+  const name = restoreNameFor(record)
+  const isFull = record.kind === 'restore' && /\bdisk\b.* full$/.test(message)
+  return isFull && replacedOf(state, name).replaced
+    ? `. "meseta backup discard ${name}" deletes the data that earlier restores have set aside`
+    : ''
 }
 
 /** Call this when the services are loaded, and before their first evaluation. */
@@ -351,6 +364,9 @@ export function resumeTransfers(state: DataState, loaded: readonly StoredRecord[
  */
 function* conclude(state: DataState, transfer: Transfer): Steps {
   const { record } = transfer
+  const { last } = state.restores.get(restoreNameFor(record))?.record ?? {}
+  // Its own restore has committed.
+  if (last?.id === record.id && last.failure === undefined) return
   const isSwitching = record.phase === 'switching' && record.kind !== 'chown'
   if (isSwitching && (isInPlace(record) || record.is_binding)) {
     setHeld(state, transfer, true)

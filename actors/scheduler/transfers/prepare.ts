@@ -12,7 +12,7 @@ import type { Member } from '../data/colocation.ts'
 import { splitText } from '../data/explain.ts'
 import { bindingOf, declaredSizes } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
-import { holderText, includesHolder, onlyHostOf, titleOf } from '../data/subjects.ts'
+import { commandFor, holderText, includesHolder, onlyHostOf, titleOf } from '../data/subjects.ts'
 import {
   type Part,
   partsOf,
@@ -111,7 +111,7 @@ export function* prepare(state: DataState, transfer: Transfer, order: Order): St
     part.target = { ...source, volumes: Object.fromEntries(volumes) }
   }
   const wanted = all.filter((each) => !staying.includes(each))
-  if (isPartOfRestore) keepOtherSources(record, wanted)
+  if (kind === 'restore') keepOtherSources(record, wanted)
   if (wanted.length === 0) {
     yield* saveRecord(state, transfer)
     return true
@@ -143,9 +143,9 @@ function keepOtherSources(record: TransferRecord, moving: readonly WantedVolumes
     const [volume] = part.source?.used ? Object.values(volumeIds(part.source)) : []
     if (volume !== undefined && moving.some((each) => each.part === part))
       record.notes.push(
-        `${titleOf(part)} gets new volumes, because it lacks one. The former ones stay on ${part.source?.host}: "meseta volume ls" shows them`,
+        `${titleOf(part)} gets new volumes, and its former data stays on ${part.source?.host}. "${commandFor('adopt', part)} --volume ${volume}" brings it back, and "meseta status" says how to delete it`,
       )
-    delete part.source
+    if (volume !== undefined || record.restore !== undefined) delete part.source
   }
 }
 

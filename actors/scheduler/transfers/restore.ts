@@ -23,6 +23,7 @@ import {
   type Restore,
   type RestoreRequest,
   restoreFrom,
+  restoreNameOf,
   restorePrefix,
   type Snapshot,
   type Swap,
@@ -37,7 +38,7 @@ import {
 } from '../data/restores.ts'
 import { addRestore, type DataState } from '../data/state.ts'
 import { type Data, type Holder, isSameHolder, titleOf } from '../data/subjects.ts'
-import type { Transfer } from '../data/transfer.ts'
+import { restoreIdOf, type Transfer } from '../data/transfer.ts'
 import { endMarks } from '../data/unrestored.ts'
 import { serviceOf } from '../services/workload.ts'
 import { writesTo } from './restore-scope.ts'
@@ -47,7 +48,8 @@ import { writesTo } from './restore-scope.ts'
  */
 const DEAD_MS = 5000
 
-type Asker = Pick<OpenRestore, 'request_id' | 'by' | 'stop_problem'>
+type Asker = Pick<OpenRestore, 'request_id' | 'by' | 'stop_problem'> &
+  Partial<Pick<OpenRestore, 'id'>>
 
 /** A repeated request gets the restore that it has started before. */
 export function startRestore(
@@ -55,9 +57,11 @@ export function startRestore(
   request: RestoreRequest,
   asker: Asker,
 ): Result<Restore, Failure> {
-  const { name, source, indexes, number, lost } = request
+  const { named_storage, source, indexes, number, lost } = request
+  const name = restoreNameOf(request)
   const service = serviceOf(state, name)?.document
-  if (service === undefined) return err(notFound('service', name))
+  if (named_storage ? !state.namedStorage.has(request.name) : service === undefined)
+    return err(notFound(named_storage ? 'storage' : 'service', request.name))
   const restore = restoreOf(state, name)
   const { record } = restore
   if (asker.request_id !== undefined && record.open?.request_id === asker.request_id)
@@ -69,15 +73,15 @@ export function startRestore(
     return err(conflict(`an earlier restore of ${name} is being reverted`))
   const found = source === 'replaced' ? findReplaced(state, restore, number) : undefined
   if (found?.ok === false) return found
-  const id = state.cx.newId()
+  const id = asker.id ?? state.cx.newId()
   const snapshots = found ? usableSnapshots(state, name, found.value) : []
   record.open = {
+    ...asker,
     id,
     source,
-    ...asker,
     ...defined({ indexes, lost, number: found?.value.number }),
     is_empty:
-      (source === 'dump' && service.document.backup?.empty === true) ||
+      (source === 'dump' && service?.document.backup?.empty === true) ||
       (source === 'state' && request.empty === true),
     is_replicated: found?.value.is_replicated ?? source === 'state',
     phase: 'preparing',
@@ -114,9 +118,10 @@ function findReplaced(
 /** Why replaced data would be mixed with present data; undefined if it may come back. */
 function refusalOfUndo(
   state: DataState,
-  { name, partial }: RestoreRequest,
+  request: RestoreRequest,
   data: Replaced,
 ): string | undefined {
+  const name = restoreNameOf(request)
   const usable = usableSnapshots(state, name, data)
   const has = (holder: Holder) => usable.some((each) => isSameHolder(each.holder, holder))
   const { state_replicas = 0 } = serviceOf(state, name)?.templateToLaunch() ?? {}
@@ -124,7 +129,7 @@ function refusalOfUndo(
   if (data.is_replicated && !replicas.every(has))
     return 'it has more replicas now, so that state cannot come back'
   const lacking = data.snapshots.flatMap(({ holder }) => (has(holder) ? [] : titleOf(holder)))
-  if (lacking.length === 0 || (partial && usable.length > 0)) return undefined
+  if (lacking.length === 0 || (request.partial && usable.length > 0)) return undefined
   const rest = usable.length > 0 ? '. To bring back only the rest, add --force' : ''
   return `the replaced data of ${lacking.join(', ')} was moved, wiped or unmounted since${rest}`
 }
@@ -157,7 +162,7 @@ export function reserveOf({ id, source }: OpenRestore): string | undefined {
 /** The transfers that bring files for the restore `id`, and have not ended. */
 export function transfersOf({ transfers }: DataState, id: string | undefined): Transfer[] {
   return [...transfers.values()].filter(
-    ({ record }) => id !== undefined && record.restore === id && record.phase !== 'ended',
+    ({ record }) => restoreIdOf(record) === id && record.phase !== 'ended',
   )
 }
 
@@ -174,9 +179,15 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
   const number = (record.replaced.at(-1)?.number ?? 0) + 1
   const { is_replicated } = open
   const replaced_ms = state.cx.now()
-  const used_ms = replaced_ms - (record.since_ms ?? 0)
+  const titles = snapshots.map(({ holder }) => titleOf(holder))
+  const since = record.holders_since_ms ?? {}
+  const used_ms = Math.max(
+    0,
+    ...titles.map((title) => replaced_ms - (since[title] ?? record.since_ms ?? 0)),
+  )
   const revived = record.replaced.find((data) => data.number === open.number)
-  if (snapshots.length > 0) record.since_ms = replaced_ms - (revived?.used_ms ?? 0)
+  for (const title of titles) since[title] = replaced_ms - (revived?.used_ms ?? 0)
+  record.holders_since_ms = since
   // An undo has turned snapshots into the volumes' contents, so they no longer count as replaced.
   const isTaken = ({ holder, name }: Snapshot) =>
     open.swaps.some((swap) => swap.take === name && isSameHolder(swap.holder, holder))
@@ -192,9 +203,10 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
   if (hasNoValue) record.garbage.push(...snapshots)
   else if (snapshots.length > 0)
     record.replaced.push({ number, replaced_ms, used_ms, is_replicated, snapshots })
-  if (record.replaced.length > replacedDataMax) {
+  const surplus = surplusOf(record.replaced)
+  if (surplus.length > 0) {
     // Data that was replaced soon after its own restore is little more than a copy of a backup.
-    const briefest = record.replaced.slice(0, -1).reduce((a, b) => (b.used_ms < a.used_ms ? b : a))
+    const briefest = surplus.reduce((a, b) => (b.used_ms < a.used_ms ? b : a))
     discardReplaced(restore, briefest)
     open.notes.push(
       `the replaced data ${briefest.number} is deleted: only ${replacedDataMax} are kept, and it was in use for the shortest time`,
@@ -207,6 +219,17 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
     state.records.whenWritten(restorePrefix + record.name, () =>
       endMarks(state, workload, open.indexes),
     )
+}
+
+/**
+ * The earlier sets that may go. The limit counts for each holder, because instances can be restored
+ * one by one.
+ */
+function surplusOf(all: readonly Replaced[]): Replaced[] {
+  const holders = all.flatMap(({ snapshots }) => snapshots.map(({ holder }) => holder))
+  const hasTooMany = ({ holder }: Snapshot) =>
+    holders.filter((each) => isSameHolder(each, holder)).length > replacedDataMax
+  return all.slice(0, -1).filter(({ snapshots }) => snapshots.every(hasTooMany))
 }
 
 function isOnProvisional(state: DataState, { holder, binding }: Data): boolean {

@@ -186,7 +186,9 @@ class Switch {
     const open = this.#open
     const loads = open.source === 'dump' || open.source === 'state'
     if (open.refusal !== undefined) throw new TransferFailure(open.refusal)
-    while (transfersOf(state, open.id).length > 0) yield* this.#pause()
+    // A transfer that has opened this restore waits for its end.
+    while (transfersOf(state, open.id).some(({ record }) => record.id !== open.id))
+      yield* this.#pause()
     if (loads) requireOtherVolumes(state, restore.record.name, open)
     if (loads) yield* this.#orInPlace(this.#plan())
     if (open.source === 'replaced') requireUndisturbed(state, holdersOf(open), open)

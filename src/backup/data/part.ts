@@ -2,6 +2,7 @@
 import Type, { type Static } from 'typebox'
 import { checker } from '../../../protocol/schemas/message.ts'
 import { Uint32 } from '../../../protocol/schemas/schema.ts'
+import { qualifyName } from '../../../protocol/work/names.ts'
 import type { ClusterClient, ConnectionOptions } from '../../cluster/connection.ts'
 import { bytesText } from '../../terminal/amounts.ts'
 import type { PartFormat } from '../parts.ts'
@@ -46,6 +47,18 @@ export function storageSubject(storage: string): string {
 /** Undefined for a service. */
 export function storageOfSubject(subject: string): string | undefined {
   return subject.startsWith('@') ? subject.slice(1) : undefined
+}
+
+/** The fields that name a subject in the calls about restores. */
+export function subjectFields(subject: string): {
+  readonly name: string
+  readonly named_storage?: true
+} {
+  const storage = storageOfSubject(subject)
+  // Without a role, the name would get the login's role.
+  return storage === undefined
+    ? { name: subject }
+    : { name: qualifyName(storage, '*'), named_storage: true }
 }
 
 export function partName(service: string, index?: number): string {

@@ -3,6 +3,7 @@ import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { WorkTransfer } from '../../../protocol/work/index.ts'
+import { qualifyName } from '../../../protocol/work/names.ts'
 import {
   isArchiveOf,
   isProjectFileOf,
@@ -21,6 +22,7 @@ import * as option from '../../settings/option.ts'
 import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
 import { describeService, roleSetting } from '../../submit/client.ts'
 import { findProject } from '../../submit/projects.ts'
+import { listNamedStorage } from '../../submit/storage.ts'
 import { bytesText } from '../../terminal/amounts.ts'
 import { LiveLines } from '../../terminal/live.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
@@ -213,14 +215,11 @@ function moveCommand({ operands, help, find }: Subject) {
     },
     async run({ client, options, operands, terminal }) {
       const { instance, sharers } = await find(client, operands, 'move', terminal)
-      for (const name of new Set([...(instance.isNamed ? [] : [instance.name]), ...sharers])) {
-        const found = await describeService(client, name).catch(() => undefined)
-        if (found?.service.replaced !== undefined)
-          confirmed(
-            options,
-            `this deletes the data that a restore of ${name} has replaced, so "meseta backup undo" cannot bring it back`,
-          )
-      }
+      for (const name of await withReplacedData(instance, sharers))
+        confirmed(
+          options,
+          `this deletes the data that a restore of ${name} has replaced, so "meseta backup undo" cannot bring it back`,
+        )
       const agent = await agentIdFor(client, options.to)
       return withProgress(terminal, async (progress) => {
         const transfer = await storage.move({ ...instance, to: agent, progress })
@@ -230,6 +229,26 @@ function moveCommand({ operands, help, find }: Subject) {
       })
     },
   })
+}
+
+/** The services and the named storage that move with the instance, and keep replaced data. */
+async function withReplacedData(
+  { client, name, isNamed }: Found['instance'],
+  sharers: readonly string[],
+): Promise<string[]> {
+  const names = new Set([...(isNamed ? [] : [name]), ...sharers])
+  const services = []
+  for (const each of names) {
+    const found = await describeService(client, each).catch(() => undefined)
+    if (found !== undefined) services.push(found.service)
+  }
+  const users = new Set([...names, ...services.map((each) => each.name)])
+  const named = (await listNamedStorage(client)).filter(
+    (each) =>
+      (isNamed && qualifyName(each.name, '*') === name) ||
+      [...each.services, ...each.jobs].some((user) => users.has(user)),
+  )
+  return [...services, ...named].flatMap((each) => (each.replaced ? each.name : []))
 }
 
 function adoptCommand({ operands, help, find }: Subject) {

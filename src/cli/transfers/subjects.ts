@@ -69,7 +69,7 @@ export const instanceSubject: Subject = {
       summary:
         "Replace the storage of a service's instance, or of a whole project, with a saved one.",
       about:
-        'The file may come from another cluster. A file of another service, instance or project needs --other-source. The instance keeps running until the new data is complete and verified. If its host is lost, it gets new volumes on another one.',
+        'The file may come from another cluster. A file of another service, instance or project needs --other-source. The instance keeps running until the new data is complete and verified. The former data is set aside for "meseta backup undo". If its host is lost, it gets new volumes on another one.',
       examples: [
         [
           'meseta service restore db --file db.tar --yes',
@@ -188,7 +188,7 @@ export const namedStorageSubject: Subject = {
     restore: {
       summary: 'Replace the data of named storage with saved data.',
       about:
-        'A file of other storage needs --other-source. The tasks keep running until the new data is complete and verified. If its host is lost, it gets a new volume on another one.',
+        'A file of other storage needs --other-source. The tasks keep running until the new data is complete and verified. The former data is set aside for "meseta backup undo @NAME". If its host is lost, it gets a new volume on another one.',
       examples: [
         [
           'meseta storage restore shop/media --file media.tar --yes',

@@ -1,9 +1,9 @@
 /** Calls that replace the data of a service, and keep what it had. */
 import type { Payload } from '../../../../protocol/schemas/message.ts'
 import type { ContinueRestore } from '../../../../protocol/work/index.ts'
-import { conflict, notFound } from '../../core/reasons.ts'
+import { conflict, invalid, notFound } from '../../core/reasons.ts'
 import type { OpenRestore, Restore } from '../../data/restore.ts'
-import { restorePrefix } from '../../data/restore.ts'
+import { restoreNameOf, restorePrefix } from '../../data/restore.ts'
 import { describeReplaced } from '../../data/restores.ts'
 import type { DataState } from '../../data/state.ts'
 import { revertProvisional, startProvisional } from '../../transfers/provisional.ts'
@@ -29,6 +29,8 @@ type Types =
 
 export const restoreCalls: Handlers<DataState, Types> = {
   START_RESTORE(state, { start_restore: request, request_id }, answer, caller) {
+    if (request.named_storage && request.source !== 'replaced')
+      return answer.refused(invalid('named_storage: needs the source replaced'))
     const stop_problem = stopProblem(state, [{ service: request.name, index: 0 }])
     const started = startRestore(state, request, {
       request_id,
@@ -43,7 +45,8 @@ export const restoreCalls: Handlers<DataState, Types> = {
   },
 
   CONTINUE_RESTORE(state, { continue_restore: call }, answer, caller) {
-    const restore = state.restores.get(call.name)
+    const name = restoreNameOf(call)
+    const restore = state.restores.get(name)
     const { open, last } = restore?.record ?? {}
     const found = [open, last].find((each) => each?.id === call.id)
     // Only the rights of its own login were checked.
@@ -52,19 +55,20 @@ export const restoreCalls: Handlers<DataState, Types> = {
     if (found === open) advance(state, restore, open, call)
     // The caller acts on the answer, so the next leader must know it too.
     const shown = restoreState(restore, call.id)
-    state.records.whenWritten(restorePrefix + call.name, () =>
+    state.records.whenWritten(restorePrefix + name, () =>
       answer.done({ continue_restore: { restore: shown } }),
     )
   },
 
-  DISCARD_REPLACED_DATA(state, { discard_replaced_data: { name, number } }, answer) {
+  DISCARD_REPLACED_DATA(state, { discard_replaced_data: call }, answer) {
+    const name = restoreNameOf(call)
     const restore = state.restores.get(name)
     const done = (discarded: object[]) => answer.done({ discard_replaced_data: { discarded } })
     if (restore === undefined) return done([])
     const { open, reverts, replaced } = restore.record
     if (open?.source === 'replaced' || (reverts.length > 0 && !restore.isWaiting))
       return answer.refused(conflict(`a restore of ${name} is under way`))
-    const meant = replaced.filter((data) => data.number === (number ?? data.number))
+    const meant = replaced.filter((data) => data.number === (call.number ?? data.number))
     for (const data of meant) discardReplaced(restore, data)
     saveRestore(state, restore, [], () =>
       done(meant.flatMap((data) => describeReplaced(state, data))),

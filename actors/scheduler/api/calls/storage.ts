@@ -12,7 +12,8 @@ import type { Workload } from '../../core/workload.ts'
 import { bindingOf } from '../../data/holders.ts'
 import { type NamedStorage, namedPrefix, usersOfStorage } from '../../data/mounts.ts'
 import { removeNamed, saveNamed } from '../../data/named.ts'
-import { lostDataOf } from '../../data/restores.ts'
+import { restoreNameOf } from '../../data/restore.ts'
+import { lostDataOf, replacedOf } from '../../data/restores.ts'
 import { dropRetainedVolumes, retainedData } from '../../data/retained.ts'
 import { type DataState, storagePrefix } from '../../data/state.ts'
 import type { Holder } from '../../data/subjects.ts'
@@ -192,6 +193,7 @@ function describer(state: DataState): (storage: NamedStorage) => WorkStorage {
       jobs: namesOf(false),
       former_services: former.filter((each) => !services.includes(each)),
       used: running.has(name),
+      ...replacedOf(state, restoreNameOf({ name, named_storage: true })),
     }
   }
 }

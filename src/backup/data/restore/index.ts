@@ -120,15 +120,18 @@ export async function restoreData(all: readonly Step[], restore: DataRestore): P
   return all.map(({ name }) => name).filter((name) => failed.has(name))
 }
 
-/** Brings back replaced data. @throws CommandError that says which data the service has */
+/**
+ * Brings back the replaced data of a service, or of `@STORAGE`.
+ * @throws CommandError that says which data it has
+ */
 export async function undoRestore(
   restorer: Restorer,
   which: Pick<Request, 'number' | 'partial'>,
 ): Promise<void> {
-  const { document } = await describeService(restorer.client, restorer.service)
   await runJob({
     restorer,
-    document: document as ServiceDocument,
+    // Only steps read the document.
+    document: {} as ServiceDocument,
     steps: [],
     working: [],
     discards: false,

@@ -5,6 +5,7 @@ import { ContinueRestore, StartRestore, type WorkRestore } from '../../../../pro
 import { CommandError, codeOf } from '../../../base/command-error.ts'
 import { poll, retry, sleepUnless } from '../../../base/time.ts'
 import { callScheduler } from '../../../submit/client.ts'
+import { subjectFields } from '../part.ts'
 import type { Restorer } from './ports.ts'
 
 const HEARTBEAT_MS = 1000
@@ -32,7 +33,7 @@ export class OpenRestore {
   }
 
   static async start(restorer: Restorer, request: Request): Promise<OpenRestore> {
-    const { client, clock, service: name, signal, note } = restorer
+    const { client, clock, service, signal, note } = restorer
     let conflicts = 0
     const mayPass = (error: unknown) => {
       if (codeOf(error) !== 'CONFLICT') return false
@@ -42,7 +43,10 @@ export class OpenRestore {
     const answer = await retry(
       clock,
       { everyMs: HEARTBEAT_MS, forMs: CONFLICT_MS, signal, mayPass },
-      () => callScheduler(client, StartRestore, { start_restore: { name, ...request } }),
+      () =>
+        callScheduler(client, StartRestore, {
+          start_restore: { ...subjectFields(service), ...request },
+        }),
     )
     return new OpenRestore(restorer, answer.start_restore.restore.id)
   }
@@ -99,7 +103,7 @@ export class OpenRestore {
 
   async #send(call: Call): Promise<WorkRestore> {
     const { client, service: name, note } = this.#restorer
-    const continue_restore = { name, id: this.id, ...call }
+    const continue_restore = { ...subjectFields(name), id: this.id, ...call }
     const { restore } = (await callScheduler(client, ContinueRestore, { continue_restore }))
       .continue_restore
     for (const line of restore.notes.filter((each) => !this.#noted.has(each))) {

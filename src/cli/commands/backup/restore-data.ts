@@ -1,10 +1,15 @@
 /** `meseta backup restore-data`, and the commands that settle what it leaves. */
 import Type from 'typebox'
-import { DiscardReplacedData } from '../../../../protocol/work/index.ts'
+import { DiscardReplacedData, type ReplacedData } from '../../../../protocol/work/index.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
 import { restoreAs } from '../../../backup/data/copy-service.ts'
 import { frameworkIdsOf, isOfOtherCluster } from '../../../backup/data/origin.ts'
-import { type SavedData, storageOfSubject } from '../../../backup/data/part.ts'
+import {
+  type SavedData,
+  storageOfSubject,
+  storageSubject,
+  subjectFields,
+} from '../../../backup/data/part.ts'
 import { restoreParts } from '../../../backup/data/restore/from-file.ts'
 import { undoRestore } from '../../../backup/data/restore/index.ts'
 import { Unchosen } from '../../../backup/data/restore/unchosen.ts'
@@ -21,6 +26,7 @@ import * as option from '../../../settings/option.ts'
 import { confirmed, connectionSettings, yesSetting } from '../../../settings/shared-settings.ts'
 import { callScheduler, describeService } from '../../../submit/client.ts'
 import { exactWorkload } from '../../../submit/names.ts'
+import { findNamedStorage } from '../../../submit/storage.ts'
 import { command } from '../../options/command.ts'
 
 import { passphraseSetting } from './passphrase.ts'
@@ -127,26 +133,26 @@ async function risksOf(
     ({ content }) => storageOfSubject((content as SavedData).service) ?? [],
   )
   if (force && as === '' && storage.length > 0)
-    risks.push(
-      `this deletes the present data of the storage ${storage.join(', ')}, without an undo`,
-    )
+    risks.push(`this replaces the data of the storage ${storage.join(', ')} for all that mount it`)
   return risks
 }
 
 const undo = command({
   name: 'undo',
   operands: '<service> [number]',
-  summary: 'Bring back the data that a restore of a service has replaced.',
+  summary: 'Bring back the data that a restore has replaced.',
   about:
-    'Its instances stop briefly. Their present data is kept in turn, so a second undo brings that back. "meseta status" lists the numbers; the default is the last.',
-  examples: [['meseta backup undo shop/db', 'after a restore from the wrong backup']],
+    'It undoes "backup restore-data", "service restore" and "storage restore". Write named storage as @NAME. The tasks stop briefly. Their present data is kept in turn, so a second undo brings that back. "meseta status" and "meseta storage ls" list the numbers; the default is the last.',
+  examples: [
+    ['meseta backup undo shop/db', 'after a restore from the wrong backup'],
+    ['meseta backup undo @shop/media', 'after a restore of named storage'],
+  ],
   shared: connectionSettings,
   own: { force: option.flag('also if only some instances still have their replaced data') },
   run: ({ options, operands: [given = '', text], terminal }) =>
     withCluster(options, async (client) => {
       const number = numberIn(text)
-      const service = await exactWorkload(client, 'service', given)
-      const { replaced = [] } = (await describeService(client, service)).service
+      const { subject: service, replaced } = await findReplaced(client, given)
       if (!replaced.some((each) => each.number === (number.number ?? each.number)))
         throw new CommandError(
           'NOT_FOUND',
@@ -167,28 +173,47 @@ const undo = command({
 const discard = command({
   name: 'discard',
   operands: '<service> [number]',
-  summary: 'Delete the data that restores of a service have replaced.',
-  about: 'Without a number, it deletes all of it. The present data stays.',
+  summary: 'Delete the data that restores have replaced.',
+  about:
+    'Without a number, it deletes all of it. The present data stays. Write named storage as @NAME.',
   examples: [['meseta backup discard shop/db', 'when the restored data has proved right']],
   shared: connectionSettings,
   run: ({ options, operands: [given = '', text], terminal }) =>
     withCluster(options, async (client) => {
       const number = numberIn(text)
-      const name = await exactWorkload(client, 'service', given)
-      const call = { discard_replaced_data: { name, ...number } }
+      const { subject: name, replaced } = await findReplaced(client, given)
+      // COMPAT(0.9.0): its schedulers would take named storage for the service of that name.
+      if (storageOfSubject(name) !== undefined && replaced.length === 0)
+        return terminal.out(`${name} has no replaced data\n`)
+      const call = { discard_replaced_data: { ...subjectFields(name), ...number } }
       const { discarded } = (await callScheduler(client, DiscardReplacedData, call))
         .discard_replaced_data
       if (discarded.length === 0 && text !== undefined)
         throw new CommandError(
           'NOT_FOUND',
           `${name} has no replaced data ${text}`,
-          '"meseta status" lists all.',
+          '"meseta status" and "meseta storage ls" list all.',
         )
       if (discarded.length === 0) terminal.out(`${name} has no replaced data\n`)
       for (const { number, hosts } of discarded)
         terminal.out(`deleting the replaced data ${number} of ${name} on ${hosts.join(', ')}\n`)
     }),
 })
+
+/** @param given a service, or `@NAME` for named storage */
+async function findReplaced(
+  client: ClusterClient,
+  given: string,
+): Promise<{ readonly subject: string; readonly replaced: readonly ReplacedData[] }> {
+  const storage = storageOfSubject(given)
+  if (storage !== undefined) {
+    const { name, replaced = [] } = await findNamedStorage(client, storage)
+    return { subject: storageSubject(name), replaced }
+  }
+  const subject = await exactWorkload(client, 'service', given)
+  const { replaced = [] } = (await describeService(client, subject)).service
+  return { subject, replaced }
+}
 
 function numberIn(text: string | undefined): { readonly number?: number } {
   if (text === undefined) return {}

@@ -1,6 +1,8 @@
 import { CreateStorage, type WorkStorage } from '../../../../protocol/work/index.ts'
 import { shortName } from '../../../../protocol/work/names.ts'
+import { storageSubject } from '../../../backup/data/part.ts'
 import { usage } from '../../../base/command-error.ts'
+import { replacedNotices } from '../../../health/replaced-data.ts'
 import { parseAmount } from '../../../resources/index.ts'
 import * as option from '../../../settings/option.ts'
 import { confirmed, yesSetting } from '../../../settings/shared-settings.ts'
@@ -33,6 +35,9 @@ const ls = viewCommand({
   async render({ client, options, terminal }) {
     const all = await listNamedStorage(client)
     for (const warning of await lostStorageWarnings(client, all)) terminal.note(warning)
+    for (const each of all)
+      for (const { cause, next } of replacedNotices({ ...each, name: storageSubject(each.name) }))
+        terminal.note(`${cause}. ${next}`)
     const placed = all.flatMap((each) => {
       const location = locationOf(each)
       return location === undefined ? [] : { ...location, role: each.role }
