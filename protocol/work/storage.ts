@@ -44,8 +44,10 @@ export interface WorkStorage extends Static<typeof storage> {}
 export const WorkStorage = named<WorkStorage>('Work.Storage', storage)
 
 const retained = Type.Object({
-  /** The full name of the removed service. */
+  /** Its full name. */
   service: Type.String(),
+  /** The service was removed. */
+  removed: Type.Boolean(),
   index: Uint32,
   /** Sizes in MB, by directory. */
   volumes: mapOf(Double),
@@ -59,7 +61,7 @@ export const GetNamedStorage = list(
   {
     get_named_storage: Type.Object({
       storage: Type.Array(WorkStorage),
-      /** The data that the instances of removed services have left. */
+      /** The volumes of services that no task has, as after a removal or scaling down. */
       retained: Type.Optional(Type.Array(WorkRetainedData)),
     }),
   },

@@ -9,7 +9,7 @@ import { syncToDisk } from '../adapters/storage/whole-file.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import { didYouMean } from '../base/input/suggestions.ts'
 import { itemsOf } from '../containers/volumes/items.ts'
-import { partName, type SavedData, standsFor } from './data/part.ts'
+import { leftSuffix, partName, type SavedData, standsFor } from './data/part.ts'
 import { partsNamed } from './data/selection.ts'
 import { sizesIn } from './data/storage.ts'
 import { servicesIn } from './documents.ts'
@@ -35,13 +35,23 @@ type Bytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 export function findData(backup: Backup, service: string, index: number | undefined): SavedData {
   const contentsOf = (parts: readonly Part[]) => parts.map(({ content }) => content as SavedData)
   const all = contentsOf(backup.parts.filter(isData))
-  const own = contentsOf(partsNamed(backup.parts.filter(isData), service))
+  const named = contentsOf(
+    partsNamed(backup.parts.filter(isData), service).filter(
+      ({ name }) => name.endsWith(leftSuffix) === service.endsWith(leftSuffix),
+    ),
+  )
+  // Without an index, the user means the data that is in use.
+  const inUse = named.filter(({ idle }) => !idle)
+  const own = index === undefined && inUse.length > 0 ? inUse : named
   const subjects = [...new Set(own.map((each) => each.service))]
   if (subjects.length > 1)
     throw usage(`${service} mounts several volumes`, `Name one of them: ${subjects.join(', ')}.`)
   // Beside a state, which has no index, each instance may have files.
   const exact = own.filter((each) => each.index === index)
-  if (exact.length === 1 && own.some(({ source }) => source === 'state'))
+  if (
+    exact.length === 1 &&
+    own.some(({ source, idle }) => source === 'state' || (idle && index !== undefined))
+  )
     return exact[0] as SavedData
   const matching = own.filter((each) => index === undefined || (each.index ?? index) === index)
   const gaps = (backup.missing ?? []).filter(

@@ -8,7 +8,7 @@ import { version } from '../version.ts'
 import { Draft, isOwnDiskFull, withArchive } from './archive.ts'
 import { readDocuments, uncoveredIn } from './data/coverage.ts'
 import { serviceData, standsFor } from './data/part.ts'
-import { type DataOptions, saveData } from './data/save.ts'
+import { type DataOptions, saveData, unusedVolumesOf } from './data/save.ts'
 import {
   type Contents,
   decodeHeader,
@@ -94,12 +94,15 @@ async function addData(
 ): Promise<MissingPart[]> {
   const { client } = settings
   try {
-    const documents = await readDocuments(client, await listServices(client))
+    const services = await listServices(client)
+    const documents = await readDocuments(client, services)
     for (const { content } of parts.filter(({ kind }) => kind === scheduler.kind))
       Object.assign(content as SavedState, { uncovered: uncoveredIn(documents) })
     const data = await untilStopped((signal) => saveData(documents, { ...settings, signal }))
     parts.push(...data.parts)
-    return data.missing
+    // A backup that skips all data needs no warning about some of it.
+    const unused = data.parts.length > 0 ? services.flatMap(unusedVolumesOf) : []
+    return [...data.missing, ...unused]
   } catch (error) {
     if (!(error instanceof CommandError) || error.code === 'INTERRUPTED') throw error
     // The other parts need no leading scheduler, and are all the more valuable without one.

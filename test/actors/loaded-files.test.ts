@@ -58,8 +58,10 @@ test('on a full disk, it brings the former data back, and says how to make room'
 test('an instance without data has nothing to set aside', async () => {
   const cluster = await RestoringCluster.start()
   await cluster.w.apply({ service: { db: { ...common, storage: 10, count: 0 } } })
-  const { notes } = await cluster.load(saved)
-  assert.equal([await cluster.contents(), notes], [{ '0/data': ['saved'] }, []])
+  await cluster.w.world.advance(10_000)
+  const { failure, notes } = await cluster.load(saved)
+  assert.equal([failure, notes], [undefined, []])
+  assert.equal(await cluster.contents(), { '0/data': ['saved'] })
   assert.equal(await cluster.snapshots(), [])
   await cluster.w.stop()
 })

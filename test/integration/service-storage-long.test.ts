@@ -141,4 +141,40 @@ test('the data of a removed service is saved, backed up and restored', {
   assert.is(rowsIn(), 'saved')
 })
 
+test('a backup has an instance that was scaled away, and a dropped volume', {
+  timeoutMs: 180_000,
+}, async () => {
+  const backup = join(directory, 'idle.backup')
+  const archive = join(directory, 'idle.tar')
+  const file = join(directory, 'idle.json')
+  const apply = (fields: object, ...flags: string[]) => {
+    const idle = { command: 'sleep 600', cpus: 0.1, ...fields }
+    writeFileSync(file, JSON.stringify({ service: { idle } }))
+    return run('apply', '-f', file, ...flags)
+  }
+  const rows = async (): Promise<string[]> =>
+    JSON.parse(await run('service', 'storage', 'idle', '-o', 'json')).map(({ paths }) =>
+      join(Object.values<string>(paths)[0]!, 'rows'),
+    )
+  await apply({ storage: { old: 10 }, count: 2 })
+  await until(async () => /"running": 2/.test(await run('service', 'info', 'idle', '-o', 'json')), {
+    what: 'both instances to run',
+    timeoutMs: 60_000,
+  })
+  const paths = await rows()
+  for (const [index, path] of paths.entries()) writeFileSync(path, `of ${index}`)
+  await apply({ count: 1 }, '--leave-storage')
+  await run('backup', 'save', backup, '--unencrypted')
+  await run('backup', 'extract', backup, 'idle', '0', '--file', archive)
+  assert.is(String(execFileSync('tar', ['-xOf', archive, 'volumes/old/rows'])), 'of 0')
+
+  await apply({ storage: { old: 10 }, count: 1 })
+  for (const path of paths) writeFileSync(path, 'later')
+  await run('backup', 'restore-data', backup, 'idle', '--force')
+  assert.equal(
+    paths.map((path) => readFileSync(path, 'utf8')),
+    ['of 0', 'of 1'],
+  )
+})
+
 test.run()

@@ -1,11 +1,11 @@
 /** Which data a backup has, and which parts a user's names choose. */
 import { pack } from '../../protocol/encoding/codec.ts'
 import { isOfOtherCluster } from '../../src/backup/data/origin.ts'
-import { partName } from '../../src/backup/data/part.ts'
 import { plan, planStorage } from '../../src/backup/data/restore/plan.ts'
 import { Unchosen } from '../../src/backup/data/restore/unchosen.ts'
 import { partsNamed } from '../../src/backup/data/selection.ts'
-import { unitsOf } from '../../src/backup/data/units.ts'
+import { matchVolumes } from '../../src/backup/data/storage.ts'
+import { nameOf, unitsOf } from '../../src/backup/data/units.ts'
 import { work } from '../../src/workloads/spec.ts'
 import { assert, suite } from '../support/suite.ts'
 
@@ -21,7 +21,11 @@ const mounts = (name: string, read_only = false) => ({
 const limits = { fail: '', 'leave out': ', if it is small', save: ', of any size' }
 
 /** By the name of the part. Every volume has data. */
-function saved(documents: object, storage: string[] = []): Record<string, string> {
+function saved(
+  documents: object,
+  storage: string[] = [],
+  retained: object[] = [],
+): Record<string, string> {
   const read = work.read(documents)
   assert.ok(read.ok, JSON.stringify(read))
   const services = new Map(Object.entries(read.value.service))
@@ -29,15 +33,15 @@ function saved(documents: object, storage: string[] = []): Record<string, string
     services,
     jobs: new Map(Object.entries(read.value.job)),
     storage: storage.map((name) => ({ name, size: 10 })),
-    retained: [],
+    retained,
     indexes: new Map(
       Array.from(services, ([name, { count }]) => [name, [...Array(count || 1).keys()]]),
     ),
   })
   return Object.fromEntries(
-    units.map(({ service, index, source, live, ifTooLarge }) => [
-      partName(service, index),
-      live ? `live ${live.volumes.join(' ')}${limits[ifTooLarge!]}` : source,
+    units.map((unit) => [
+      nameOf(unit),
+      unit.live ? `live ${unit.live.volumes.join(' ')}${limits[unit.ifTooLarge!]}` : unit.source,
     ]),
   )
 }
@@ -81,6 +85,34 @@ test('a suspended database, which can print no dump, has its files copied', () =
   assert.equal(saved({ service: { db: { ...own, backup: dump, count: 0 } } }), {
     'data:db:0': 'live data, if it is small',
   })
+})
+
+test('it has the volumes of instances that were scaled away, and dropped volumes', () => {
+  const service = {
+    web: own,
+    db: { ...own, backup: dump },
+    cache: { ...own, backup: 'none' },
+    stateless: { command: 'true' },
+  }
+  const retained = Object.keys(service).flatMap((service) => [
+    { service, index: 0, volumes: { old: 10 } },
+    { service, index: 1, volumes: { data: 10, old: 10 } },
+  ])
+  assert.equal(saved({ service }, [], retained), {
+    'data:web:0': 'live data old',
+    'data:web:1': 'live data old',
+    'data:db:0': 'dump',
+    'data:db:0:left': 'live old, of any size',
+    'data:db:1': 'live data old, of any size',
+    'data:stateless:0': 'live old',
+    'data:stateless:1': 'live data old',
+  })
+})
+
+test('the replicas of a suspended state are copied as files', () => {
+  const retained = [{ service: 'shop', index: 0, volumes: { data: 10 } }]
+  const parts = saved({ service: { shop: { ...withState, count: 0 } } }, [], retained)
+  assert.is(parts['data:shop:0'], 'live data')
 })
 
 test('the storage of jobs, and storage that nothing writes to, are parts of their own', () => {
@@ -142,6 +174,16 @@ test('a live copy replaces lost data only if it is named, and other data only by
   assert.equal(decide('present', { areNamed: true }), ['leave out', 'leave out'])
   assert.equal(decide('unreachable', { areNamed: true, force: true }), ['refuse', 'refuse'])
   assert.equal(decide('present', { areNamed: true, force: true }), ['restore', 'restore'])
+})
+
+test('a dropped volume goes only into a volume of its name', () => {
+  const part = { service: 'db', saved: { ...live, idle: true, left: ['data'] } }
+  const facts = { count: 1, index: 0, running: [], places: places('lost') }
+  const decide = (storage: object) => plan(part, { ...facts, document: { storage } }, {}, 0).to
+  assert.equal([decide({ files: 10 }), decide({ data: 10 })], ['leave out', 'restore'])
+  const { folders, notes } = matchVolumes(['old', 'data'], ['files'], undefined, ['old'])
+  assert.equal([...folders], [['data', 'files']])
+  assert.match(notes[1], 'has no volume old now')
 })
 
 test('a state waits for the files of its service, or they would start empty', () => {

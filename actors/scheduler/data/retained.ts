@@ -1,8 +1,9 @@
-/** Keeps the data of removed services, for a new service with the same name. */
+/** Keeps the data of removed services for a new service with the same name, and lists data without a task. */
 import { volumeLabelPrefix, type WorkRetainedData } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import { ownStorage } from '../../../src/workloads/storage.ts'
 import type { VolumeBinding, VolumeBindings } from '../core/groups.ts'
 import type { PendingRemoval } from '../core/state.ts'
 import { servicePrefix, type Workload, type WorkloadRecord } from '../core/workload.ts'
@@ -29,16 +30,34 @@ export function retainVolumes(
   }
 }
 
-/** The volumes that may have data, in the order of the names. */
+/** The volumes that may have data and that no task has, in the order of the names. */
 export function retainedData({ retainedVolumes, workloads }: DataState): WorkRetainedData[] {
-  return [...retainedVolumes]
+  const ofRemoved = [...retainedVolumes]
     .filter(([service]) => !workloads.has(servicePrefix + service))
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .flatMap(([service, bindings]) =>
-      Object.entries(bindings).flatMap(([index, { used, volumes }]) =>
-        used ? { service, index: Number(index), volumes } : [],
-      ),
+    .flatMap(([service, bindings]) => dataIn(service, bindings, true))
+  const services = [...workloads.values()].filter(({ isLasting }) => isLasting)
+  return [...ofRemoved, ...services.flatMap(idleDataOf)].sort((a, b) =>
+    a.service === b.service ? a.index - b.index : a.service < b.service ? -1 : 1,
+  )
+}
+
+function idleDataOf(workload: Workload): WorkRetainedData[] {
+  const { name, homes } = workload.document
+  if (homes === undefined) return []
+  const running = new Set(Array.from(workload.members(), ({ index }) => index))
+  const declared = ownStorage(workload.templateToLaunch()) ?? {}
+  return dataIn(name, homes, false).flatMap((data) => {
+    const idle = Object.entries(data.volumes).filter(
+      ([folder]) => !running.has(data.index) || !Object.hasOwn(declared, folder),
     )
+    return idle.length === 0 ? [] : { ...data, volumes: Object.fromEntries(idle) }
+  })
+}
+
+function dataIn(service: string, bindings: VolumeBindings, removed: boolean): WorkRetainedData[] {
+  return Object.entries(bindings).flatMap(([index, { used, volumes }]) =>
+    used ? { service, removed, index: Number(index), volumes } : [],
+  )
 }
 
 /** Gives a new service the data of the last one with its name. */

@@ -207,9 +207,9 @@ function refusalOf(
       : notFound('storage', subject.storage)
   const { service: name, index } = subject
   const service = serviceOf(state, name)?.document
-  // The data of a removed service can still be saved.
-  if (service === undefined)
-    return kind === 'save' && bindingOf(state, subject) ? undefined : notFound('service', name)
+  // All data can be saved, also if its service was removed or has dropped its storage.
+  if (kind === 'save' && bindingOf(state, subject)) return undefined
+  if (service === undefined) return notFound('service', name)
   const problem = problemOf(service, kind)
   if (problem !== undefined) return invalid(problem)
   return hasInstance(service, index) || ownStorage(templateToLaunch(service)) === undefined

@@ -67,10 +67,12 @@ export function* prepare(state: DataState, transfer: Transfer, order: Order): St
   const selected = kind === 'save' ? order.only : undefined
   const isWanted = (part: Part, folder: string) =>
     selected?.includes(folderIn(record, part, folder)) ?? true
-  const hasWanted = (part: Part) =>
-    bindingOf(state, part)?.used === true &&
-    foldersOf(state, record, part).some((folder) => isWanted(part, folder))
-  const parts = partsWithStorage(state, record).filter((part) => !selected || hasWanted(part))
+  // The document may have dropped a selected volume.
+  const hasWanted = (part: Part) => {
+    const { used, volumes = {} } = bindingOf(state, part) ?? {}
+    return used === true && Object.keys(volumes).some((folder) => isWanted(part, folder))
+  }
+  const parts = selected ? partsOf(record).filter(hasWanted) : partsWithStorage(state, record)
   if (parts.length === 0)
     throw new TransferFailure(`${selected ? 'it' : 'its group'} has no data yet`, 'NOT_FOUND')
   const agents = yield* agentsNow(state)

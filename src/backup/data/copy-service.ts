@@ -31,9 +31,12 @@ const defaultSize = 1024
 export async function restoreAs(
   given: string,
   backup: Contents,
-  parts: readonly Part[],
+  all: readonly Part[],
   restore: FileRestore,
 ): Promise<{ readonly service: string; readonly failed: Part[] }> {
+  // The copy gets no instance that the original had scaled away.
+  const inUse = all.filter(({ content }) => !(content as SavedData).idle)
+  const parts = inUse.length > 0 ? inUse : all
   const client = inAllRoles(restore.client)
   const saved = parts.map(({ content }) => content as SavedData)
   const { service: source } = saved[0] as SavedData

@@ -6,7 +6,7 @@ import { describeJob, describeService, instancesOf, unlessMissing } from '../../
 import { homesOf } from '../../submit/storage.ts'
 import { tasksOf } from '../../workloads/parts.ts'
 import type { JobDocument, ServiceDocument } from '../../workloads/spec.ts'
-import { namedMounts } from '../../workloads/storage.ts'
+import { namedMounts, ownStorage } from '../../workloads/storage.ts'
 import { pathsOf, storageOf } from '../../workloads/uses.ts'
 
 const requestsAtOnce = 16
@@ -78,6 +78,13 @@ export function writtenStorageOf(user: string, document: ServiceDocument | JobDo
 /** The volume with the replicas of its state. Their files must not be restored one by one. */
 export function stateFolder({ state_replicas }: ServiceDocument): string | undefined {
   return state_replicas === undefined ? undefined : 'data'
+}
+
+/** The volumes of an instance that a restore may give files. */
+export function fileFolders(document: ServiceDocument): string[] {
+  return Object.keys(ownStorage(document) ?? {}).filter(
+    (folder) => folder !== stateFolder(document),
+  )
 }
 
 /** The services that write to paths of their hosts. No backup can have those. */

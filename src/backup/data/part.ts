@@ -21,6 +21,10 @@ const SavedData = Type.Object({
   users: Type.Optional(Type.Array(Type.String())),
   /** The service was removed before the backup, which therefore lacks its document. */
   removed: Type.Optional(Type.Boolean()),
+  /** No task had any of its volumes, as after the service was scaled down. */
+  idle: Type.Optional(Type.Boolean()),
+  /** Volumes that the document had dropped, or that have a replica. They fit only a volume of their name. */
+  left: Type.Optional(Type.Array(Type.String())),
   /** A state without a quorum was read from one replica, so it may lack changes. */
   stale: Type.Optional(Type.Boolean()),
   /** Those of the scheduler. They identify the cluster. */
@@ -31,9 +35,9 @@ export type SavedData = Static<typeof SavedData>
 export const serviceData: PartFormat<SavedData> = {
   kind: 'data',
   check: checker('data', SavedData),
-  describe({ source, section, live, removed, stale }) {
+  describe({ source, section, live, removed, idle, stale }) {
     const files = removed ? 'the files of a removed service' : 'a copy of live files'
-    const what = live ? files : `its ${source}`
+    const what = idle ? 'files that no instance uses' : live ? files : `its ${source}`
     const caveat = stale ? ' from one replica, which may lack the last changes' : ''
     return `${what}${caveat}, ${bytesText(section.length)} compressed`
   },
@@ -64,6 +68,9 @@ export function subjectFields(subject: string): {
 export function partName(service: string, index?: number): string {
   return `data:${service}${index === undefined ? '' : `:${index}`}`
 }
+
+/** Ends the name of a part with dropped volumes, if the dump of their instance has the plain name. */
+export const leftSuffix = ':left'
 
 /** `data` stands for all parts with data, and `data:db` for those of all instances of `db`. */
 export function standsFor(given: string, name: string): boolean {

@@ -2,6 +2,7 @@
  * Adds the data of services to a backup, one part after another. A part that fails is left out and
  * named, so that no service can keep the others from their backup.
  */
+import type { ServiceState } from '../../../protocol/work/index.ts'
 import { roleOfName } from '../../../protocol/work/names.ts'
 import { mebibyte } from '../../base/bytes.ts'
 import { CommandError, codeOf } from '../../base/command-error.ts'
@@ -21,17 +22,10 @@ import type { Section, SectionWriter } from '../sections.ts'
 import { type Documents, indexesWithData, readJobDocuments } from './coverage.ts'
 import { saveDump } from './dump.ts'
 import { frameworkIdsOf } from './origin.ts'
-import {
-  partName,
-  type SavedData,
-  type Sink,
-  type Subject,
-  serviceData,
-  storageOfSubject,
-} from './part.ts'
+import { type SavedData, type Sink, type Subject, serviceData, storageOfSubject } from './part.ts'
 import { saveServiceState } from './state.ts'
 import { saveStorage } from './storage.ts'
-import { type Inventory, type Unit, unitsOf } from './units.ts'
+import { type Inventory, nameOf, type Unit, unitsOf } from './units.ts'
 import { markOf } from './unrestored.ts'
 
 /** All parts of a team together may take this many times as long as one part. */
@@ -81,7 +75,7 @@ export async function saveData(
   const framework_ids = units.length > 0 ? await frameworkIdsOf(settings.client) : []
   const copies = new Copies(settings)
   for (const unit of units) {
-    const name = partName(unit.service, unit.index)
+    const name = nameOf(unit)
     if (!wants(name)) continue
     if (unit.excuse !== undefined) {
       missing.push({ name, reason: unit.excuse, failed: false })
@@ -110,15 +104,29 @@ export async function saveData(
         ...cause,
         failed: !isExpected(unit, error),
       })
-      const wipe =
-        unit.removed &&
-        `The service was removed. If you no longer need its data: meseta service wipe ${unit.service} --yes`
-      for (const line of [rest, ...advice.split(/[\r\n]/), wipe].filter(Boolean))
+      for (const line of [rest, ...advice.split(/[\r\n]/), wipeAdvice(unit)].filter(Boolean))
         note(`${name}: ${line}`)
     }
     spentMsByTeam.set(team, spentMs + performance.now() - startMs)
   }
   return { parts, missing }
+}
+
+function wipeAdvice({ service, index, removed, idle, left }: Unit): string | undefined {
+  if (removed)
+    return `The service was removed. If you no longer need its data: meseta service wipe ${service} --yes`
+  // An instance that has dropped a volume may still use its others.
+  if (!idle || left) return undefined
+  return `No instance uses this data. If you no longer need it: meseta service wipe ${service} ${index} --yes`
+}
+
+/** A service may have a second copy of an instance's volumes, as when a lost host has returned. */
+export function unusedVolumesOf({ name, unused_volumes = [] }: ServiceState): MissingPart[] {
+  return unused_volumes.map(({ volume }) => ({
+    name: `volume:${volume}`,
+    reason: `${name} uses another volume in its place: see "meseta status"`,
+    failed: false,
+  }))
 }
 
 function isExpected({ live, ifTooLarge }: Unit, error: unknown): boolean {
@@ -189,7 +197,7 @@ class Copies {
 
   async save(unit: Unit): Promise<SavedData> {
     const { options, client, signal, draft, timeoutMs } = this.#settings
-    const { service, index, source, live, users, removed, storageMb } = unit
+    const { service, index, source, live, users, removed, idle, left, storageMb } = unit
     const late = new AbortController()
     const timer = setTimeout(
       () => late.abort(new Error(`it took longer than the data timeout of ${timeoutMs / 1000} s`)),
@@ -221,7 +229,7 @@ class Copies {
       if (!removed) await requireRestored(subject)
       const section = (key && this.#shared.get(key)) || (await draft.add(write))
       if (key) this.#shared.set(key, section)
-      return defined({ service, index, source, section, live, users, removed, stale })
+      return defined({ service, index, source, section, live, users, removed, idle, left, stale })
     } finally {
       clearTimeout(timer)
     }

@@ -7,9 +7,8 @@ import { qualifyName, shortName } from '../../../protocol/work/names.ts'
 import { CommandError } from '../../base/command-error.ts'
 import { type Item, itemsOf } from '../../containers/volumes/items.ts'
 import type { ServiceDocument } from '../../workloads/spec.ts'
-import { ownStorage } from '../../workloads/storage.ts'
 import { type Instance, receivePieces, sendPieces } from '../storage/index.ts'
-import { namedStorageOf, stateFolder } from './coverage.ts'
+import { fileFolders, namedStorageOf } from './coverage.ts'
 import { type Frames, type Sink, type Subject, storageOfSubject, storageSubject } from './part.ts'
 
 /** Another server may be saving the same storage. */
@@ -43,21 +42,22 @@ interface Target {
   readonly rename: Rename | undefined
   /** The saved volumes to restore. Default: all. */
   readonly only: readonly string[] | undefined
+  /** The saved volumes that fit only a volume of their name. */
+  readonly left: readonly string[] | undefined
 }
 
 /** Resolves with notes for the user. */
 export async function restoreStorage(
   subject: Subject,
   frames: Frames,
-  { document, restore, rename, only }: Target,
+  { document, restore, rename, only, left }: Target,
 ): Promise<string[]> {
   const sizes = sizesIn(frames)
   const named = namedStorageOf(subject.service, document).map(shortName).map(storageSubject)
-  const files = Object.keys(ownStorage(document) ?? {})
-  const own = [...files.filter((folder) => folder !== stateFolder(document)), ...named]
+  const own = [...fileFolders(document), ...named]
   // COMPAT(0.9.0): its schedulers save all volumes of an instance.
   const saved = Object.keys(sizes).filter((folder) => only?.includes(folder) ?? true)
-  const { folders, notes } = matchVolumes(saved, own, rename)
+  const { folders, notes } = matchVolumes(saved, own, rename, left)
   const isSame = Object.keys(sizes).every((folder) => folders.get(folder) === folder)
   function* pieces(): Generator<Uint8Array> {
     for (const frame of frames())
@@ -68,11 +68,15 @@ export async function restoreStorage(
   return [...notes, ...transfer.notes]
 }
 
-/** The service may have got other volumes since the backup. A single one fits any single one. */
+/**
+ * The service may have got other volumes since the backup. A single one fits any single one.
+ * @param left the saved volumes that fit only a volume of their name
+ */
 export function matchVolumes(
   saved: readonly string[],
   own: readonly string[],
   rename: Rename = (folder) => folder,
+  left: readonly string[] = [],
 ): { readonly folders: ReadonlyMap<string, string>; readonly notes: string[] } {
   const folders = new Map(
     saved.flatMap((folder) => {
@@ -80,18 +84,21 @@ export function matchVolumes(
       return match === undefined ? [] : [[folder, match] as const]
     }),
   )
+  const renames: string[] = []
   if (folders.size === 0) {
-    const from = saved[0] ?? ''
-    const to = own[0] ?? ''
-    if (saved.length === 1 && own.length === 1)
-      return { folders: new Map([[from, to]]), notes: [`its volume ${from} goes to ${to}`] }
-    throw new CommandError(
-      'CONFLICT',
-      `the backup has the volumes ${saved.join(', ')}, and the service has none of them`,
-    )
+    const [from, second] = saved.filter((folder) => !left.includes(folder))
+    const [to] = own
+    if (from === undefined || to === undefined || second !== undefined || own.length > 1)
+      throw new CommandError(
+        'CONFLICT',
+        `the backup has the volumes ${saved.join(', ')}, and the service has none of them`,
+      )
+    folders.set(from, to)
+    renames.push(`its volume ${from} goes to ${to}`)
   }
   const filled = [...folders.values()]
   const notes = [
+    ...renames,
     ...saved.flatMap((folder) =>
       folders.has(folder)
         ? []

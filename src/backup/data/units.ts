@@ -3,14 +3,15 @@
  *
  * A document may say how its data is saved, or that it needs no backup. All other storage gets a live
  * copy: its files are read while they change. Named storage goes with the services that write to it,
- * because their volumes must fit together. Otherwise it is a unit of its own.
+ * because their volumes must fit together. Otherwise it is a unit of its own. Volumes that a service
+ * keeps but no longer uses are copied as files.
  */
 import type { WorkRetainedData, WorkStorage } from '../../../protocol/work/index.ts'
 import { shortName } from '../../../protocol/work/names.ts'
 import type { JobDocument, ServiceDocument } from '../../workloads/spec.ts'
 import { ownStorage } from '../../workloads/storage.ts'
-import { type Documents, namedStorageOf, stateFolder, writtenStorageOf } from './coverage.ts'
-import { type SavedData, storageSubject } from './part.ts'
+import { type Documents, fileFolders, namedStorageOf, writtenStorageOf } from './coverage.ts'
+import { leftSuffix, partName, type SavedData, storageSubject } from './part.ts'
 
 export interface Inventory {
   readonly services: Documents
@@ -20,20 +21,27 @@ export interface Inventory {
   readonly storage: ReadonlyArray<Pick<WorkStorage, 'name' | 'size'>>
   /** By service: the instances that have volumes, and are still a part of it. */
   readonly indexes: ReadonlyMap<string, readonly number[]>
-  /** What removed services have left. */
+  /** The volumes that no task has. */
   readonly retained: readonly WorkRetainedData[]
 }
 
 /** The data of one part. */
-export interface Unit extends Pick<SavedData, 'service' | 'source' | 'live' | 'users' | 'removed'> {
+export interface Unit
+  extends Pick<SavedData, 'service' | 'source' | 'live' | 'users' | 'removed' | 'idle' | 'left'> {
   readonly index: number | undefined
   /** Its size according to the documents. */
   readonly storageMb: number
   readonly stops?: boolean
+  /** A dump of the same instance is another unit. */
+  readonly isBesideDump?: boolean
   /** What becomes of a live copy that exceeds the limit. */
   readonly ifTooLarge?: 'fail' | 'leave out' | 'save'
   /** Why it is left out, although nothing has failed. */
   readonly excuse?: string
+}
+
+export function nameOf({ service, index, isBesideDump }: Unit): string {
+  return partName(service, index) + (isBesideDump ? leftSuffix : '')
 }
 
 export function unitsOf(inventory: Inventory): Unit[] {
@@ -45,16 +53,17 @@ export function unitsOf(inventory: Inventory): Unit[] {
   )
   const units: Unit[] = []
   const covered = new Set<string>()
+  const retained = Map.groupBy(inventory.retained, ({ service }) => service)
   for (const [service, document] of inventory.services) {
     const declared = declaredUnits(inventory, service, document)
     if (declared.some(({ source }) => source === 'storage'))
       for (const name of namedStorageOf(service, document)) covered.add(name)
-    units.push(...declared)
-    if (!getsLiveCopy(document)) continue
     const written = writtenStorageOf(service, document).filter((name) => !asked.has(name))
-    const copies = liveUnits(inventory, service, document, written)
+    const copies = getsLiveCopy(document) ? liveUnits(inventory, service, document, written) : []
     if (copies.length > 0) for (const name of written) covered.add(name)
-    units.push(...copies)
+    const own = [...declared, ...copies]
+    const kept = document.backup?.data === 'none' ? [] : (retained.get(service) ?? [])
+    units.push(...kept.reduce((all, data) => withIdleData(all, data, inventory, document), own))
   }
   for (const storage of inventory.storage)
     if (!covered.has(storage.name)) units.push(...namedUnit(inventory, storage, asked))
@@ -98,7 +107,7 @@ function liveUnits(
   written: readonly string[],
 ): Unit[] {
   const own = Object.keys(ownStorage(document) ?? {})
-  const files = own.filter((folder) => folder !== stateFolder(document))
+  const files = fileFolders(document)
   const named = inventory.storage.filter(({ name }) => written.includes(name))
   const volumes = [...files, ...named.map(({ name }) => storageSubject(shortName(name)))]
   if (volumes.length === 0) return []
@@ -115,6 +124,43 @@ function liveUnits(
   if (own.length === 0) return [{ ...unit, index: undefined }]
   const indexes = inventory.indexes.get(service) ?? []
   return indexes.slice(0, files.length > 0 ? undefined : 1).map((index) => ({ ...unit, index }))
+}
+
+/** Adds the volumes that the units of their service lack. All files of an instance are in one unit. */
+function withIdleData(
+  units: Unit[],
+  { service, index, volumes }: WorkRetainedData,
+  { indexes }: Inventory,
+  document: ServiceDocument,
+): Unit[] {
+  const files = fileFolders(document)
+  // Only running replicas can tell their state.
+  const inUse = document.count === 0 ? files : Object.keys(ownStorage(document) ?? {})
+  const covered = indexes.get(service)?.includes(index) ? inUse : []
+  const folders = Object.keys(volumes).filter((folder) => !covered.includes(folder))
+  if (folders.length === 0) return units
+  const dropped = folders.filter((folder) => !files.includes(folder))
+  const left = dropped.length > 0 && { left: dropped }
+  const storageMb = sumOf(folders.map((folder) => volumes[folder] ?? 0))
+  const same = units.find((unit) => unit.index === index)
+  if (same?.source === 'storage') {
+    const live = same.live && { live: { volumes: [...same.live.volumes, ...folders] } }
+    const whole = { ...same, ...live, ...left, storageMb: same.storageMb + storageMb }
+    return units.with(units.indexOf(same), whole)
+  }
+  const unit: Unit = {
+    service,
+    index,
+    source: 'storage',
+    live: { volumes: folders },
+    idle: true,
+    ...left,
+    storageMb,
+    isBesideDump: same !== undefined,
+    // Any line asks for the service's data, and no line could ask for these volumes alone.
+    ifTooLarge: document.backup === undefined ? 'fail' : 'save',
+  }
+  return [...units, unit]
 }
 
 /** Those that write to it decide. Without any, those that read it do. */

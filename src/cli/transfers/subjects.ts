@@ -147,7 +147,7 @@ async function findRemoved(
   indexText: string | undefined,
 ): Promise<Found | undefined> {
   const { retained, fullName } = await readNamedStorage(client)
-  const all = retained.filter(({ service }) => service === fullName(given))
+  const all = retained.filter(({ service, removed }) => removed && service === fullName(given))
   if (indexText === undefined && all.length > 1) throw indexNeeded(given)
   const found = all.find(({ index }) => index === Number(indexText ?? index))
   if (found === undefined) return undefined

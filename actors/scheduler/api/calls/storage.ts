@@ -69,7 +69,10 @@ export const storageCalls: Handlers<DataState, Types> = {
     const all = [...state.namedStorage.values()]
       .filter(({ name }) => mayUse(caller, name) && (users.get(name) ?? []).every(isSeen))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
-    const left = retainedData(state).filter(({ service }) => mayUse(caller, service))
+    const left = retainedData(state).filter(({ service }) => {
+      const workload = serviceOf(state, service)
+      return mayUse(caller, service) && (workload === undefined || isSeen(workload))
+    })
     const retained = left.length > 0 && { retained: entries(left, (each) => each) }
     answer.listed({ get_named_storage: { storage: entries(all, describer(state)), ...retained } })
   },

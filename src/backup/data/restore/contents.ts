@@ -18,7 +18,7 @@ export interface Source extends Omit<Subject, 'index'> {
   readonly rename?: Rename | undefined
 }
 
-export function contentsOf({ source, section, live }: SavedData, from: Source): Contents {
+export function contentsOf({ source, section, live, left }: SavedData, from: Source): Contents {
   const { descriptor, rename } = from
   const frames = () => readSection(descriptor, section)
   return {
@@ -29,6 +29,7 @@ export function contentsOf({ source, section, live }: SavedData, from: Source): 
         restore,
         rename,
         only: live?.volumes,
+        left,
       }),
     load: (to, taskId) =>
       (source === 'state' ? restoreServiceState : restoreDump)({ ...from, ...to, taskId }, frames),

@@ -7,6 +7,7 @@
  */
 import { CommandError } from '../../../base/command-error.ts'
 import { usesStorage } from '../../../workloads/storage.ts'
+import { fileFolders } from '../coverage.ts'
 import type { SavedData } from '../part.ts'
 import { type Facts, type Place, replicasOf } from './facts.ts'
 import type { Step } from './ports.ts'
@@ -63,8 +64,11 @@ export function planStorage(
   return leaveOut(`it has data on ${kept.hostname}. ${toReplaceBy(subject)}`)
 }
 
-function unlessUnchosen(decision: Decision, { live }: SavedData, { areNamed }: Flags): Decision {
-  return decision.to === 'restore' && live && !areNamed ? { to: 'await choice' } : decision
+function unlessUnchosen(decision: Decision, saved: SavedData, { areNamed }: Flags): Decision {
+  const mayHaveChanged = saved.live !== undefined && !saved.idle
+  return decision.to === 'restore' && mayHaveChanged && !areNamed
+    ? { to: 'await choice' }
+    : decision
 }
 
 function toReplaceBy(operand: string): string {
@@ -76,6 +80,10 @@ function planService(part: Part, facts: Facts | undefined, flags: Flags, nowMs: 
   const { force, isNew } = flags
   if (facts === undefined) return withoutService(part, flags)
   const { places, quorum } = facts
+  if (!hasVolume(part, facts))
+    return leaveOut(
+      `the service takes no files into ${saved.left?.join(', ')} now. "meseta backup extract" gets them`,
+    )
   const unfinished = returnedAmong(places, facts.unfinished?.homes) ? undefined : facts.unfinished
   const toReplace = toReplaceBy(saved.service)
   // Then a replica that is away or lost does not call for a restore of the state.
@@ -163,6 +171,12 @@ function withoutService({ service, saved }: Part, { areNamed }: Flags): Decision
   if (!areNamed) return leaveOut(`the service was removed. ${advice}`)
   const error = new CommandError('NOT_FOUND', `there is no service ${service}`, advice)
   return { to: 'refuse', error }
+}
+
+/** False if the part has only volumes that the document had dropped, and still lacks. */
+function hasVolume({ saved: { live, left } }: Part, { document }: Facts): boolean {
+  if (live === undefined || left === undefined) return true
+  return live.volumes.some((each) => !left.includes(each) || fileFolders(document).includes(each))
 }
 
 /** The volumes of an instance that was scaled away can get files, but nothing can load a dump there. */
