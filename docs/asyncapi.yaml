@@ -2834,7 +2834,7 @@ operations:
         - $ref: "#/channels/replies/messages/ErrorReply"
   workCall.DISCARD_REPLACED_DATA:
     action: "receive"
-    summary: "Deletes the data that restores of a service have replaced."
+    summary: "Deletes the data that restores of a service or of named storage have replaced."
     channel:
       $ref: "#/channels/workCall"
     messages:
@@ -10536,6 +10536,8 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 320
+              named_storage:
+                type: "boolean"
               source:
                 enum:
                   - "storage"
@@ -10620,6 +10622,8 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 320
+              named_storage:
+                type: "boolean"
               id:
                 type: "string"
               step:
@@ -10665,7 +10669,7 @@ components:
             description: "In lists for the login of a team, the role in which it uses names without a prefix."
     workCall.DISCARD_REPLACED_DATA:
       name: "DISCARD_REPLACED_DATA"
-      summary: "Deletes the data that restores of a service have replaced."
+      summary: "Deletes the data that restores of a service or of named storage have replaced."
       payload:
         type: "object"
         required:
@@ -10684,6 +10688,8 @@ components:
                 type: "string"
                 minLength: 1
                 maxLength: 320
+              named_storage:
+                type: "boolean"
               number:
                 type: "integer"
                 minimum: 0
@@ -17474,11 +17480,14 @@ components:
       type: "object"
       required:
         - "service"
+        - "removed"
         - "index"
         - "volumes"
       properties:
         service:
           type: "string"
+        removed:
+          type: "boolean"
         index:
           type: "integer"
           minimum: 0
@@ -18322,6 +18331,25 @@ components:
             type: "string"
         used:
           type: "boolean"
+        replaced:
+          type: "array"
+          items:
+            type: "object"
+            required:
+              - "number"
+              - "replaced"
+              - "hosts"
+            properties:
+              number:
+                type: "integer"
+                minimum: 0
+                maximum: 4294967295
+              replaced:
+                type: "number"
+              hosts:
+                type: "array"
+                items:
+                  type: "string"
     Work.Submission:
       type: "object"
       required:
