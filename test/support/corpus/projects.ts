@@ -207,6 +207,15 @@ const withOwnFiles: Record<string, CorpusProject> = {
     },
     prints: 'hello string',
   },
+  'computed imports of TypeScript beside JavaScript': {
+    files: {
+      'main.ts': `for (const name of ['en', 'de', 'old/fr']) console.log((await import(\`DOT/words/\${name}.js\`)).word, typeof String(__dirname))\nexport {}`,
+      'words/en.ts': `export const word: string = 'hello'`,
+      'words/de.js': `export const word = 'hallo'`,
+      'words/old/fr.js': `export const word = 'salut'`,
+    },
+    prints: 'hello string\nhallo string\nsalut string',
+  },
   'decorated parameters, and imports that stay': {
     files: {
       'main.ts': `import { type Size } from 'DOT/size'\n${injected}console.log(new Till('front').name)`,
