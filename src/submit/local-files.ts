@@ -15,6 +15,7 @@ import type { ClusterClient } from '../cluster/connection.ts'
 import { moduleFiles } from '../modules/files.ts'
 import { folderFiles } from '../modules/folder.ts'
 import type { Source } from '../modules/module-files.ts'
+import { needsState } from '../modules/state-need.ts'
 import { isFile } from '../modules/typescript.ts'
 import { localModuleOf } from '../workloads/module.ts'
 import { mapDocuments } from '../workloads/sources.ts'
@@ -85,6 +86,7 @@ export async function packFiles<Documents extends Partial<WorkloadDocuments>>(
   for (const { document, kind, name, room } of withModules) {
     const place = [kind, name, 'module'].map(tomlKey).join('.')
     try {
+      if (kind === 'service') await requireState(document as ServiceDocument)
       const { main, entries } = await readModule(document, `${kind} ${name}`, room)
       const files = { ...document.files, [MODULE_FOLDER]: send(name, entries, place) }
       const sent = { ...document, module: posix.join(MODULE_FOLDER, main), files }
@@ -98,6 +100,15 @@ export async function packFiles<Documents extends Partial<WorkloadDocuments>>(
   if (problems.length > 0)
     throw usage(problems.join('\n'), 'docs/run/files.md describes the field.')
   return { documents: mapDocuments(documents, (each) => packed.get(each) ?? each), files }
+}
+
+/** @throws Error if every instance would fail at its start, for lack of a replicated state */
+async function requireState({ module = '', state_replicas, storage }: ServiceDocument) {
+  if (state_replicas !== undefined || !isFile(module) || !(await needsState(module))) return
+  const lines = `${storage === undefined ? 'storage = "1GB" and ' : ''}state_replicas = 1`
+  throw new Error(
+    `it keeps entities or a replicated state, so add ${lines} to the service. To survive the loss of a host, set state_replicas and count to 3`,
+  )
 }
 
 /** What a service or job may still have. */

@@ -47,7 +47,7 @@ export function settingsOf(
   const given = env[STATE_REPLICAS]?.split(',')
   if (given === undefined && (env.MESETA_SERVICE ?? env.MESETA_JOB) !== undefined)
     throw new Error(
-      'a replicated state needs a service with storage and state_replicas in its document',
+      'a replicated state needs a service with storage and state_replicas in its document, as in storage = "1GB" and state_replicas = 1',
     )
   const replicas = given ?? options.replicas ?? [node]
   if (replicas.length === 0) throw new Error('a replicated state needs at least one replica')

@@ -116,4 +116,25 @@ test('combinations that cannot work are refused with what to do', () => {
   }
 })
 
+test('a module that always keeps a state is refused without state_replicas', async () => {
+  const refusalOf = (children: string, module = 'shop.mjs', from = 'meseta/entities') => {
+    const code = `import { entities as hosts } from ${quoted(from)}
+      import { nodeModule } from ${quoted('meseta/runtime')}
+      export default nodeModule({ name: 'shop', children: ${children} })`
+    const files = { [`app/${module}`]: code, 'app/own.mjs': 'export const entities = () => {}' }
+    return pack(`./${module}`, files).then(
+      () => '',
+      (error: Error) => error.message,
+    )
+  }
+  for (const module of ['shop.mjs', 'shop.ts'])
+    assert.match(
+      await refusalOf('() => [hosts([])]', module),
+      'add storage = "1GB" and state_replicas = 1',
+    )
+  assert.is(await refusalOf('({ front }) => (front ? [] : [hosts([])])'), '')
+  assert.is(await refusalOf('(hosts) => [hosts([])]'), '')
+  assert.is(await refusalOf('() => [hosts([])]', 'shop.mjs', './own.mjs'), '')
+})
+
 test.run()
