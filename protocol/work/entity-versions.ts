@@ -26,3 +26,11 @@ export const UPDATED_FILE = '.updated'
 export const ON_TRIAL = 'MESETA_ON_TRIAL'
 export const HEALTHY_MARK = '.healthy'
 export const HAS_NEW_PROGRAM = 'MESETA_HAS_NEW_PROGRAM'
+
+/**
+ * A variable of a node whose update must not make entities unreadable. It has the number of entities that were
+ * unreadable before. A node that finds more exits with 78, and the update fails.
+ */
+export const UNREADABLE_MAX = 'MESETA_UNREADABLE_MAX'
+/** A node says under this key, beside its problems, that its count of unreadable entities is complete. */
+export const HAS_READ_ALL = 'has-read-all'

@@ -162,6 +162,50 @@ test('a service has the totals of the problems that its nodes report', async () 
   assert.is(await problemsAfter('{}', '{"entities-failing":"many"}', 'no JSON'), undefined)
 })
 
+test('an update is told how many entities were unreadable before it', async () => {
+  let build = 0
+  const limitAfter = async (...reports: object[]) => {
+    for (const report of reports) {
+      for (const { disk, processes } of agents.map(w.world.ports))
+        for (const { env } of processes.running().map(({ options }) => options)) {
+          const text = Buffer.from(JSON.stringify(report))
+          await w.world.run(disk.writeFile(`${env.MESOS_SANDBOX}/.problems`, text))
+        }
+      await w.world.advance(11_000)
+    }
+    await run({ ...stateful(1, 1), env: { BUILD: `${++build}` } })
+    return nodes()[0]?.env.MESETA_UNREADABLE_MAX
+  }
+  assert.is(await limitAfter(), undefined)
+  assert.is(await limitAfter(), '0')
+  assert.is(await limitAfter({ 'entities-unreadable': 4 }, { 'entities-unreadable': 1 }), '4')
+  assert.is(await limitAfter({ 'entities-unreadable': 1, 'has-read-all': 1 }), '1')
+})
+
+test('a node that refuses the stored entities fails its update at once, and a revert overrides that', async () => {
+  let refusals = 0
+  for (const { processes } of agents.map(w.world.ports))
+    processes.script(
+      ({ args, env }) => args.includes('--ready-file') && 'MESETA_UNREADABLE_MAX' in env,
+      () => {
+        refusals++
+        return { runMs: 100, exitCode: 78 }
+      },
+    )
+  await run(stateful(1, 1))
+  await w.apply({ service: { shop: { ...stateful(1, 1), env: { BUILD: '2' } } } })
+  await w.until(async () => (await w.service('shop')).outcome !== undefined)
+  await w.reaches('shop', 'running')
+  const { outcome, version } = await w.service('shop')
+  assert.equal(
+    [outcome.reason, version, refusals],
+    ['instance 0 cannot read its stored data', 1, 1],
+  )
+  await w.call({ type: 'REVERT_SERVICE', revert_service: { name: 'shop', version: 2 } })
+  await w.reaches('shop', 'running')
+  assert.equal([nodes()[0]?.env.BUILD, refusals], ['2', 1])
+})
+
 test('the metrics of entities add up over instances, and their counters never fall', async () => {
   await run(stateful(1, 2))
   const startedMs = w.world.clock.now()

@@ -1,5 +1,5 @@
 /** What the commands say about a replicated state that is at risk, and whether their advice works. */
-import { appendFileSync, chmodSync, existsSync, writeFileSync } from 'node:fs'
+import { appendFileSync, chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { RunningUp } from '../support/meseta.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -103,6 +103,17 @@ test('a new after reaches an idle entity once the update is complete', slow, asy
 })
 
 test.leaveRestToRelease()
+
+test('an update that renames a stored state fails, and names the cause', slow, async () => {
+  const path = shop(3)
+  const module = join(folder, 'shop.mjs')
+  writeFileSync(module, readFileSync(module, 'utf8').replace('archived', 'closed'))
+  const { code, stdout, stderr } = await up.run('service', 'update', path)
+  assert.match(stderr, /order: 1 unreadable.*State 'archived' does not exist/, stdout + stderr)
+  assert.match(stdout, /failed and was reverted to version \d+\n$/)
+  assert.is(code, 1)
+  assert.match((await run(`entity get order o-1 ${ask}`)).stdout, 'archived')
+})
 
 test('a failed update tells how many entities its revert has left unreadable', slow, async () => {
   // Only the first instance that the update replaces becomes healthy. The second crashes when it is told to.

@@ -55,6 +55,7 @@ import { AnswerBudget, turnedAway } from './turns/back-pressure.ts'
 import { Crashes } from './turns/crashes.ts'
 import type { Request } from './turns/requests.ts'
 import { TurnQueue } from './turns/turn-queue.ts'
+import { Admission } from './updates/admission.ts'
 import { reportVersions } from './updates/report-versions.ts'
 import { codeOf, Rollout } from './updates/rollout.ts'
 import { Trial } from './updates/trial.ts'
@@ -125,6 +126,7 @@ class EntityHost implements SweepHost {
   readonly overflow: Overflow
   readonly rollout: Rollout
   readonly trial: Trial
+  readonly admission: Admission
   readonly failures: FailureLog
   readonly telemetry: Telemetry
   readonly metrics: HostMetrics = new HostMetrics(this)
@@ -188,6 +190,7 @@ class EntityHost implements SweepHost {
     this.overflow = new Overflow(this, args.reservedMax)
     this.rollout = new Rollout(this, args.replicas)
     this.trial = new Trial(this, () => rejoin(this, cx))
+    this.admission = new Admission(this)
     this.failures = new FailureLog(cx)
     this.telemetry = new Telemetry(cx, args.types)
   }
@@ -456,6 +459,7 @@ export const hostBehaviour = table<EntityHost, typeof messages, HostArgs>({
 function objectionOf(host: EntityHost, { entity }: EntityAddress): string | undefined {
   if (!host.types.has(entity)) return 'this node does not host its type'
   if (host.isStopping) return 'its node stops'
+  if (host.admission.isPending) return 'its node still checks the stored entities'
   if (!host.answers.hasRoomFor(host.cx.from)) return 'too many answers are under way'
   return host.bytes.requests > REQUESTS_BYTES_MAX ? 'its node is too busy' : undefined
 }
@@ -463,7 +467,7 @@ function objectionOf(host: EntityHost, { entity }: EntityAddress): string | unde
 /**
  * Joins the group, and so gets a share. The host first reads which entities are set aside, or else
  * it could run the very entity that has just ended this node. After a failure, the host tries again
- * in 500 ms.
+ * in 500 ms. New code must then show that it can read the stored entities (admission.ts).
  */
 function join(host: EntityHost, cx: Context): void {
   const again = () => cx.after('join', LISTEN_MS, () => join(host, cx))
@@ -471,8 +475,10 @@ function join(host: EntityHost, cx: Context): void {
     if (!located.ok) return again()
     host.placement.service = located.value.name
     host.crashes.sync((isDone) => {
-      if (!isDone) again()
-      else if (!host.isStopping) host.membership = joinGroup(cx, HOSTS_GROUP)
+      if (!isDone) return again()
+      host.admission.check(() => {
+        if (!host.isStopping) host.membership = joinGroup(cx, HOSTS_GROUP)
+      })
     })
   })
 }
@@ -514,5 +520,5 @@ function tick(host: EntityHost, cx: Context): void {
     host.troubles.findUnhosted()
   }
   host.hasNewShare = false
-  host.troubles.report()
+  host.troubles.report(!host.records.isRunning)
 }

@@ -1,6 +1,6 @@
 /**
  * Reads the problems and metrics that the nodes of services report (protocol/work/problems.ts). No placement depends on them.
- * Nothing is stored, because a new leader reads them again.
+ * The reports are not stored, because a new leader reads them again.
  */
 import { checker } from '../../../protocol/schemas/message.ts'
 import {
@@ -14,12 +14,14 @@ import {
   PROBLEMS_FILE,
   totalProblems,
 } from '../../../protocol/work/problems.ts'
+import { saveWorkload } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import { readNodeFile } from './node-files.ts'
 import type { Service } from './service.ts'
 import type { ServicesState } from './state.ts'
 import { confirmUpdate, learnEntityVersions } from './updates/entity-versions.ts'
-import { serviceWorkloads } from './workload.ts'
+import { noteUnreadable } from './updates/unreadable-entities.ts'
+import { type ServiceWorkload, serviceWorkloads } from './workload.ts'
 
 /** Longer than a request takes to time out. */
 const POLL_MS = 10_000
@@ -32,7 +34,7 @@ export function watchNodeProblems(state: ServicesState): void {
     if (!service.state_holders) continue
     const running = service.members.filter((task) => task.state === 'running')
     for (const task of running) {
-      readReport(state, service, task)
+      readReport(state, workload, task)
       const add = (report: unknown) => state.entityTotals.add(workload, task, report)
       readNodeFile(state, service, task, ENTITY_METRICS_FILE, add, ENTITY_METRICS_BYTES_MAX)
     }
@@ -68,10 +70,12 @@ function reportsOf({ nodeProblems }: ServicesState, service: Service): NodeProbl
 }
 
 /** The last report stays while the agent does not answer. */
-function readReport(state: ServicesState, service: Service, task: TaskRecord): void {
-  readNodeFile(state, service, task, PROBLEMS_FILE, (report) => {
+function readReport(state: ServicesState, workload: ServiceWorkload, task: TaskRecord): void {
+  readNodeFile(state, workload.document, task, PROBLEMS_FILE, (report) => {
+    const service = workload.document
     const isValid = report !== undefined && checkProblems(report) === undefined
     state.nodeProblems.set(task, isValid ? (report as NodeProblems) : {})
     if (isValid && AWAITS_UPDATE in (report as object)) confirmUpdate(state, service, task)
+    if (noteUnreadable(service, reportsOf(state, service))) saveWorkload(state, workload)
   })
 }

@@ -111,6 +111,8 @@ export interface Service extends WorkloadRecord {
   update?: Update
   /** The instance with storage that the update has ended last (turns.ts). */
   turn?: { readonly index: number; readonly task_id: string; readonly started_ms: number }
+  /** How many entities the last version that worked cannot read (unreadable-entities.ts). */
+  unreadable_entities?: number
   /** How the last update ended. */
   outcome?: { readonly version: number; readonly ended_ms: number; readonly reason: string }
   /** The last ones, oldest first. */

@@ -56,6 +56,7 @@ import { entriesOf, hasNamedPort, namedInstances, servicePolicyOf } from './traf
 import { peerVariables } from './traffic/peers.ts'
 import { trackDeployments } from './updates/deployments.ts'
 import { imageChoice } from './updates/digests.ts'
+import { refusesEntities } from './updates/unreadable-entities.ts'
 import { updateVariables } from './updates/update-variables.ts'
 import { abandonUpdate } from './updates/updates.ts'
 import { generationOf } from './updates/versions.ts'
@@ -244,6 +245,9 @@ export class ServiceWorkload implements Workload {
     const failed = defined({ ...ended, reason, ...cause, exit_code: exitStatusOf(status) })
     const { failed_tasks = [] } = this.document
     this.document.failed_tasks = [...failed_tasks, failed].slice(-FAILED_TASKS_MAX)
+    // Another attempt would find the same data, and would only keep the instance down for longer.
+    if (refusesEntities(this.document, task, status))
+      abandonUpdate(this.document, `instance ${index} cannot read its stored data`, nowMs)
   }
 
   isOutdated(task: TaskRecord): boolean {

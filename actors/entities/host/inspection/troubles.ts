@@ -10,6 +10,7 @@
  * messages. All of this is only in memory. After a restart, record-sweep.ts finds it again.
  */
 import type { EntityAddress, Stuck, Trouble } from '../../../../protocol/entities/index.ts'
+import { HAS_READ_ALL } from '../../../../protocol/work/entity-versions.ts'
 import { discardedKey } from '../../../../protocol/work/problems.ts'
 import type { Context, Pid } from '../../../../src/runtime/index.ts'
 import { reportProblems } from '../../../state/index.ts'
@@ -24,7 +25,7 @@ import { type Crashes, reasonOfCrash } from '../turns/crashes.ts'
  * Once a node remembers this many troubles, it ignores those of further entities. So an outage that
  * makes 1,000,000 entities fail shows about 20,000 on each node, and does not fill its memory.
  */
-const TROUBLES_MAX = 20_000
+export const TROUBLES_MAX = 20_000
 /** The same bound for the holders. */
 const HOLDERS_MAX = 50_000
 /** The most characters of a reason. */
@@ -152,8 +153,9 @@ export class Troubles {
    * Sends the numbers for `meseta status` to this node's actor of the replicated state. An entity
    * counts once, by its first trouble, so an entity with 3 failing timers adds 1 to
    * `entities-failing`.
+   * @param hasReadAll the records of this node's share have all been read
    */
-  report(): void {
+  report(hasReadAll: boolean): void {
     const { cx, mailboxes, overflow } = this.#host
     const discarded = [...overflow.discarded].slice(0, DISCARDING_TYPES_MAX)
     const kinds = [...this.#known.values()].map(([first]) => first?.kind)
@@ -167,6 +169,7 @@ export class Troubles {
       'entities-short-of-room': overflow.percent.kept,
       'entities-discarding': overflow.percent.yielding,
       'entities-unhosted': this.#unhosted.size,
+      [HAS_READ_ALL]: Number(hasReadAll && !this.isFull && 'MESETA_SERVICE' in cx.host.env()),
       ...Object.fromEntries(discarded.map(([label, count]) => [discardedKey(label), count])),
     }
     const text = JSON.stringify(problems)

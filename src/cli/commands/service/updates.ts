@@ -7,6 +7,7 @@ import {
   RebalanceService,
   RestartService,
   RevertService,
+  type ServiceFailure,
   type ServiceState,
 } from '../../../../protocol/work/index.ts'
 import { usage } from '../../../base/command-error.ts'
@@ -43,6 +44,7 @@ import { clusterCommand } from '../../options/cluster-command.ts'
 import { command } from '../../options/command.ts'
 import { sharingSetting } from '../../options/files.ts'
 import { reportUnreadable } from './after-revert.ts'
+import { noteLastErrors } from './failure-output.ts'
 
 export const update = command({
   name: 'update',
@@ -126,6 +128,7 @@ export async function follow(
   { givesUp = false, connection }: { givesUp?: boolean; connection?: ConnectionOptions } = {},
 ): Promise<number> {
   const said = new Map<string, string>()
+  const explained = new Set<string>()
   const startMs = performance.now()
   for (; ; await sleep(lookMs)) {
     const all: ServiceState[] = []
@@ -137,6 +140,11 @@ export async function follow(
       const line = progressLine(service)
       if (said.get(name) !== line) terminal.out(line)
       said.set(name, line)
+      const failure = causeOf(all.at(-1)!, described.failures)
+      if (failure !== undefined && !explained.has(name)) {
+        explained.add(name)
+        await noteLastErrors(client, failure, terminal)
+      }
       // No update is left to revert or pause, and nothing will change any more.
       if (service.failed !== undefined && (isOver || (outcome?.reason ?? 'done') === 'done')) {
         terminal.note(`For the details: meseta service info ${name}`)
@@ -164,6 +172,16 @@ export async function follow(
     }
     return 0
   }
+}
+
+/** The last failed task of an update that has failed, or of a version that keeps failing. */
+function causeOf(
+  { outcome, keeps_failing, version }: ServiceState,
+  failures: readonly ServiceFailure[] = [],
+): ServiceFailure | undefined {
+  const hasFailed = outcome !== undefined && outcome.reason !== 'done'
+  if (!hasFailed && keeps_failing !== true) return undefined
+  return failures.findLast((each) => each.version === (hasFailed ? outcome.version : version))
 }
 
 /** Why the update would have failed by now, if no version of the service has ever worked. */
