@@ -99,10 +99,10 @@ test('in a service, nothing is retimed until the scheduler says that the update 
   host.env = () => ({ MESETA_SERVICE: 'a', MESOS_SANDBOX: '/', MESETA_STATE_REPLICAS: 'a' })
   await e.update(cart(2, 1))
   const problems = async () => JSON.parse(Buffer.from(await e.w.run(disk.readFile('/.problems'))))
-  assert.equal([await e.open(), await problems()], [3, { 'awaits-update': 1 }])
+  assert.equal([await e.open(), await problems()], [3, { 'awaits-update': 1, 'has-read-all': 1 }])
   await e.w.run(disk.writeFile('/.updated', new Uint8Array()))
   await e.w.advance(20_000)
-  assert.equal([await e.open(), await problems()], [0, {}])
+  assert.equal([await e.open(), await problems()], [0, { 'has-read-all': 1 }])
   await e.w.stop()
 })
 
