@@ -167,7 +167,9 @@ withImages('a directory is packed, and restored with its owners', slow, async ()
 withImages('a move takes the whole group along', slow, async () => {
   const source = agentOf(inMedia())
   await has(() => join(volumes('db-0')[0] ?? '', 'starts'), 'start\n')
-  await run('service', 'move', 'shop/web')
+  const move = ['service', 'move', 'shop/web']
+  assert.match((await meseta(move, env())).stderr, /--yes.*a restore of shop.media has replaced/)
+  await run(...move, '--yes')
   // The move waits only briefly for the source to delete its copies.
   await until(() => volumes('shop').length <= 3, { what: 'the old copies to go', ...slow })
   const agents = volumes('shop').map(agentOf)
