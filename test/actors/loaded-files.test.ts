@@ -43,13 +43,13 @@ test('repeated restores of many instances keep the first data of each', async ()
   await cluster.w.stop()
 })
 
-test('on a full disk, it brings the former data back, and says how to make room', async () => {
+test('on a full disk, it brings the former data back, and names the disk', async () => {
   const cluster = await started()
   await cluster.load({ data: ['first'] })
   for (const host of hosts)
     cluster.w.world.ports(host).disk.space = async () => ({ total: 2 ** 40, free: 0 })
   const { failure } = await cluster.load(saved)
-  assert.match(failure.message, /ran full\. "meseta backup discard db" deletes/)
+  assert.match(failure.message, /the disk with .* ran full/)
   await cluster.w.until(async () => (await cluster.snapshots()).length === 1)
   assert.equal(await cluster.contents(), { '0/data': ['first'] })
   await cluster.w.stop()

@@ -13,7 +13,7 @@ import { admit } from '../data/admit.ts'
 import { claimsOn } from '../data/claims.ts'
 import { explainClaim } from '../data/explain.ts'
 import { bindingOf, tasksOfHolders } from '../data/holders.ts'
-import { lostDataOf, replacedOf, restorerOf } from '../data/restores.ts'
+import { lostDataOf, restorerOf } from '../data/restores.ts'
 import { addTransfer, type DataState, removeTransfer } from '../data/state.ts'
 import {
   type Data,
@@ -311,8 +311,7 @@ function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
   } catch (error) {
     if (!(error instanceof TransferFailure)) throw error
     const restore = state.restores.get(restoreNameFor(record))
-    const message = error.message + roomAdvice(state, record, error)
-    record.failure = { code: error.code, message }
+    record.failure = { code: error.code, message: error.message }
     if (restore?.record.open?.id === restoreIdOf(record)) revert(state, restore, error.message)
   }
   const { kind, index, by } = record
@@ -330,15 +329,6 @@ function* carryOut(state: DataState, transfer: Transfer, work: Steps): Steps {
   for (const restore of kind === 'move' ? state.restores.values() : []) follow(state, restore)
   enter(transfer, 'cleaning')
   yield* cleanUp(state, transfer)
-}
-
-/** Repeated restores fill a disk with the data that they have replaced. */
-function roomAdvice(state: DataState, record: TransferRecord, { message }: Error): string {
-  const name = restoreNameFor(record)
-  const isFull = record.kind === 'restore' && /\bdisk\b.* full$/.test(message)
-  return isFull && replacedOf(state, name).replaced
-    ? `. "meseta backup discard ${name}" deletes the data that earlier restores have set aside`
-    : ''
 }
 
 /** Call this when the services are loaded, and before their first evaluation. */
