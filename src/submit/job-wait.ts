@@ -31,7 +31,7 @@ export const resultsSetting = {
     'wait, then copy the output and the new files of each task to DIR/INDEX',
     'DIR',
   ),
-  overwrite: option.flag("let --results write to a folder with another run's results"),
+  overwrite: option.flag('let --results replace files that are not from this run'),
 }
 
 /** For commands that start a run. */
@@ -123,7 +123,8 @@ export async function copyResults(
   terminal: Terminal,
 ): Promise<boolean> {
   // Another command may have filled the folder during the wait.
-  if (!overwrite) refuseOtherResults(directory, owner)
+  const indexes = tasks.map(({ index }) => index)
+  if (!overwrite) refuseOtherResults(directory, owner, indexes)
   recordOwner(directory, owner)
   const { incomplete, notes } = await fetchResults(client, tasks, directory)
   for (const { index, problem } of incomplete.slice(0, FAILURES_SHOWN))

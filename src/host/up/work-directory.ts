@@ -58,6 +58,7 @@ function choose(options: WorkDirectoryOptions, env: Environment): WorkDirectory 
   const isTemporary = (temporary || once) && named === ''
   if (isTemporary && !(reset && existsSync(lasting))) return temporaryDirectory()
   const path = create(lasting, named !== '')
+  if (named !== '') refuseForeignFiles(path)
   lock(path)
   refuseOccupied(path)
   if (reset && !yes) refuseLoss(path)
@@ -100,6 +101,19 @@ function create(path: string, isNamed: boolean): string {
       'Name another directory with --work-dir or XDG_STATE_HOME, or keep nothing with --temporary.',
     )
   }
+}
+
+/** A start would write over them, and a later reset would delete them. */
+function refuseForeignFiles(directory: string): void {
+  const names = readdirSync(directory)
+  // The lock is a cluster's first file. COMPAT(0.9.0): its directories have no lock.
+  if (names.includes('up.lock') || names.includes('master-1')) return
+  const taken = names.filter((name) => stored.test(name)).sort()
+  if (taken.length > 0)
+    throw usage(
+      `--work-dir: ${directory} is not a cluster's directory, and a cluster would write over its ${taken.join(', ')}`,
+      'Use a new or empty directory.',
+    )
 }
 
 /**
