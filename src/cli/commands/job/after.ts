@@ -4,9 +4,10 @@ import { qualifyName, roleOfName } from '../../../../protocol/work/names.ts'
 import { parseRunId } from '../../../../protocol/work/run-ids.ts'
 import { codeOf, exitCodes, usage } from '../../../base/command-error.ts'
 import type { ClusterClient } from '../../../cluster/connection.ts'
-import { callScheduler, describeJob, listJobs } from '../../../submit/client.ts'
+import { callScheduler, describeJob, listJobs, unlessMissing } from '../../../submit/client.ts'
 import { isActive, runSentence, stateText } from '../../../submit/job-listings.ts'
 import { ancestorsOf, waitForParents } from '../../../submit/job-wait.ts'
+import { exactName } from '../../../submit/planning.ts'
 import { idOfRun, type RunId } from '../../../submit/runs.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import type { JobDocument } from '../../../workloads/spec.ts'
@@ -78,6 +79,25 @@ export async function parentStates(
   })
 }
 
+/** Names the submissions that still wait for jobs which have been removed. */
+export async function warnOfFollowers(
+  client: ClusterClient,
+  removed: ReadonlySet<string>,
+  terminal: Terminal,
+): Promise<void> {
+  if (removed.size === 0) return
+  for (const { name, follows_once, has_followed } of await listJobs(client)) {
+    if (!follows_once || has_followed) continue
+    const follower = await unlessMissing(describeJob(client, exactName(client, name)))
+    const { after = [] } = (follower?.document ?? {}) as Partial<JobDocument>
+    const parent = after.find(({ job }) => removed.has(exactName(client, job)))?.job
+    if (parent !== undefined)
+      terminal.note(
+        `warning: ${name} follows ${parent} and has not run. Without the result of ${parent}, it never will. Submit it again, or remove it.`,
+      )
+  }
+}
+
 /**
  * Whether a job that is meant by its name has missed the last round, so that a wait which had begun
  * during that round would have failed. Says so.
@@ -89,20 +109,23 @@ export async function missedRound(
 ): Promise<boolean> {
   const [last] = runs.filter(({ state }) => state !== 'skipped')
   if (numbers.length > 0 || document.after.length === 0) return false
-  if (last === undefined || runs.some(isActive)) return false
+  if (runs.some(isActive)) return false
   const followed = await ancestorsOf(client, job.name)
   for (const [ancestor, described] of await ancestorsOf(client, job.name, { withFormer: true })) {
     const found = new FoundJob(ancestor, described, [], terminal)
     const isFormer = !followed.has(ancestor)
     // An active run of a former parent will not start the job either.
-    const isLater = (run: RunState) => (isActive(run) ? isFormer : (run.ended ?? 0) > last.due)
+    const isLater = (run: RunState) =>
+      isActive(run) ? isFormer : (run.ended ?? 0) > (last?.due ?? 0)
     const later = found.runs.find(
       (run) => run.state !== 'skipped' && isLater(run) && found.has([run]),
     )
     if (later === undefined) continue
     const why = isFormer ? howToFollowAll : `To see why: meseta job info ${name}`
+    const earlier =
+      last && `. For the result of an earlier round: meseta job wait ${name} ${last.number}`
     terminal.note(
-      `${name} did not run after run ${later.number} of ${ancestor}, which ${stateText(later)}. ${why}. For the result of an earlier round: meseta job wait ${name} ${last.number}`,
+      `${name} did not run after run ${later.number} of ${ancestor}, which ${stateText(later)}. ${why}${earlier ?? ''}`,
     )
     return true
   }

@@ -27,6 +27,7 @@ import { idOfRun } from '../../../submit/runs.ts'
 import type { Terminal } from '../../../terminal/terminal.ts'
 import { COUNT_MAX } from '../../../workloads/spec.ts'
 import { clusterCommand } from '../../options/cluster-command.ts'
+import { warnOfFollowers } from './after.ts'
 import { findJob, targetsOf } from './finding.ts'
 import { loginsOf, Selection, selectSettings } from './selecting.ts'
 
@@ -126,14 +127,18 @@ export const rmCommand = clusterCommand({
     const selection = new Selection(options)
     const given = namesIn(operands)
     checkChoice(given.length, selection)
-    const remove = async (name: string) => {
+    const removed = new Set<string>()
+    const remove = async (name: string, exact = name) => {
       await callScheduler(client, RemoveJob, { remove_job: { name } })
+      removed.add(exact)
       terminal.out(`${name} is removed\n`)
     }
     if (given.length === 0) {
       const all = await selectedJobs(client, selection, terminal)
       await confirm(`remove ${counted(all.length, 'job')}:`, all, options.yes, terminal)
-      return forEach(all, ({ name }) => unlessMissing(remove(name)), terminal)
+      const code = await forEach(all, ({ name }) => unlessMissing(remove(name)), terminal)
+      await warnOfFollowers(client, removed, terminal)
+      return code
     }
     const known = given.length > 1 ? await knownNames(client, 'job') : undefined
     // Several removals run at once, so they cannot ask.
@@ -142,7 +147,7 @@ export const rmCommand = clusterCommand({
       parseRunId(each) === undefined
         ? resolveWorkload(client, 'job', each, caution, known)
         : jobOfOnlyRun(client, each, terminal)
-    return forEach(
+    const code = await forEach(
       given,
       async (each) => {
         const name = await nameOf(each)
@@ -159,10 +164,12 @@ export const rmCommand = clusterCommand({
         else if (active > 0 && !options.yes)
           throw new CommandError('CONFLICT', `${has}. To remove it anyway, add --yes`, '')
         else if (others.length > 0) terminal.note(`warning: ${has}`)
-        await remove(name)
+        await remove(name, exactName(client, job.name))
       },
       terminal,
     )
+    await warnOfFollowers(client, removed, terminal)
+    return code
   },
 })
 

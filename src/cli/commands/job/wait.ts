@@ -91,7 +91,9 @@ export const statusCommand = clusterCommand({
         }
         found = await findJob(client, found.id ?? found.name, [], { terminal })
       }
-      const didNotRun = found.isAwaited || (await missedRound(client, found, terminal))
+      const { job, isAwaited } = found
+      const isStranded = mayFollow(found) && job.follows_once && !job.has_followed
+      const didNotRun = isAwaited || isStranded || (await missedRound(client, found, terminal))
       const words = didNotRun ? ['failed'] : awaitedRuns(found).map(wordFor)
       terminal.out(`${words.join('\n')}\n`)
     }
