@@ -60,7 +60,8 @@ export const reasonCodes = {
   INVALID_FIELD: 'the {field} cannot have this value',
   FORMER_DEFAULT: 'the default of the {field} has changed, so the document must set it',
   STORAGE_LEFT: 'it would no longer get data that it has',
-  NAME_IN_USE: 'a command would replace a service or job that is meant to last',
+  NAME_IN_USE:
+    'a command would replace a service or job that is meant to last, or a submission that has not run',
   NOT_PERMITTED: 'the login lacks the {action} that the {field}, or its {path}, needs',
   BEYOND_TEAM: 'the settings of the team do not allow the {field}',
   ROUTE_REFUSED: 'a route or a name would take traffic from another role',

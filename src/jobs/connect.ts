@@ -133,7 +133,7 @@ function explainNameInUse(error: unknown, name: string): never {
   const details: RefusalDetails = error instanceof CommandError ? error.details : {}
   const [first, ...more] = details.refusals ?? []
   if (first?.code !== 'NAME_IN_USE' || more.length > 0) throw error
-  const problem = `the job ${name} exists, and was applied or has a schedule or storage`
+  const problem = `the job ${name} exists, and was applied, has a schedule or storage, or waits for another job`
   const advice = 'Choose another name, or replace its document with { overwrite: true }.'
   throw new CallError('CONFLICT', problem, advice, { ...details })
 }

@@ -141,6 +141,54 @@ test('a job runs once after each success of the jobs that it depends on', async 
   await w.stop()
 })
 
+/** The calls of `meseta job run --after prep fit`. */
+function follower(w: WorkWorld) {
+  const apply = (command: string, more = {}, request = {}) => {
+    const work = { job: { fit: { command, after: ['prep'] } } }
+    return w.call({
+      type: 'APPLY_WORK',
+      apply_work: { work, from_command: true, ...more },
+      ...request,
+    })
+  }
+  const follow = () => w.call({ type: 'FOLLOW_RUNS', follow_runs: { name: 'fit', one_off: true } })
+  return { apply, follow }
+}
+
+test('a submission that waits for its parent gives way only to --overwrite', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const { apply, follow } = follower(w)
+  const waits = /waits for its --after.*--generate-name.*--overwrite/
+  await w.apply({ job: { prep: { command: 'sleep 30' } } })
+  for (const _ of ['request', 'repetition'])
+    assert.is((await apply('echo a', {}, { request_id: 'first' })).error, undefined)
+  assert.match((await apply('echo b')).error.message, waits, 'between its two calls')
+  await follow()
+  assert.match((await apply('echo b')).error.message, waits, 'before the parent runs')
+  await w.call({ type: 'START_JOB', start_job: { name: 'prep' } })
+  await w.until(async () => (await ends(w, 'prep'))[0] === '1 running')
+  assert.match((await apply('echo a')).error.message, waits, 'with an equal document')
+  const [replaced] = (await apply('echo b', { overwrite: true })).apply_work.changes
+  assert.match(String(replaced.warnings), 'replaces an earlier submission')
+  await follow()
+  await w.until(async () => (await ends(w, 'fit'))[0] === '1 finished')
+  assert.is((await apply('echo c')).apply_work.changes[0].warnings, undefined)
+  await w.stop()
+})
+
+test('a submission whose parent has failed is replaced with a warning', async () => {
+  const w = await WorkWorld.start({ agents: 1 })
+  const { apply, follow } = follower(w)
+  await w.apply({ job: { prep: { command: 'exit 1', retries: 0 } } })
+  await w.call({ type: 'START_JOB', start_job: { name: 'prep' } })
+  await apply('echo a')
+  await follow()
+  await w.until(async () => (await ends(w, 'prep'))[0] === '1 failed')
+  const [replaced] = (await apply('echo b')).apply_work.changes
+  assert.match(String(replaced.warnings), 'replaces an earlier submission')
+  await w.stop()
+})
+
 test('after an outage of the scheduler the last missed run is made up, the others are reported', async () => {
   const w = await WorkWorld.start({ agents: 1 })
   await w.apply({ job: { tick: { command: 'true', schedule: '* * * * *' } } })

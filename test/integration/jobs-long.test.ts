@@ -263,6 +263,8 @@ test('a pipeline of commands follows one run, and says why a step has not run', 
   const child = ['job', 'run', '--role', 'lab', '--after', 'prep', '--wait', 'step', '--', 'true']
   const waiting = new Running(child, { MESETA_NATS_URL: cluster().natsUrl })
   await waiting.says(/step waits for lab\/prep/)
+  const second = await inRole('run', 'step', '--', 'false')
+  assert.match(second.stderr, /waits for its --after.*--generate-name.*--overwrite/)
   file('gate', '0')
   assert.is((await waiting.ended).code, 0, waiting.stderr)
 
@@ -282,10 +284,15 @@ test('a pipeline of commands follows one run, and says why a step has not run', 
   const why = 'run 3 of lab/prep has failed: Command exited with status 4'
   assert.match((await inRole('wait', 'plot')).stderr, why)
   assert.match((await inRole('info', 'plot')).stdout, why)
+  assert.is((await inRole('status', 'plot')).stdout, 'failed\n')
   const tooLarge = await inRole('retry', 'prep', '--mem', '9TB')
   assert.is(tooLarge.code, 0, tooLarge.stderr)
   assert.match(tooLarge.stderr, 'warning: run 3 of lab/prep fits nowhere')
-  await inRole('rm', 'prep', '--yes')
+  const { stderr } = await inRole('rm', 'prep', '--yes')
+  assert.equal(stderr.match(/\S+(?= follows lab\/prep and has not run)/g), [
+    'lab/alarm',
+    'lab/plot',
+  ])
   const slurm = await inRole('run', '--after', 'afterok:prep', 'x', '--', 'true')
   assert.match(slurm.stderr, '--after afterok:prep: write the job first')
 })

@@ -9,7 +9,16 @@ import {
   resultId,
   unseenResults,
 } from './graph.ts'
-import { hasFollowed, isActive, isStopping, type Job, type Run, submitterOf } from './job.ts'
+import {
+  followsOnce,
+  hasFollowed,
+  isActive,
+  isOver,
+  isStopping,
+  type Job,
+  type Run,
+  submitterOf,
+} from './job.ts'
 
 /**
  * Lets a job follow the last run of each parent, although that began before the job was applied.
@@ -67,6 +76,20 @@ export function currentRun(child: Job, name: string, lookUp: JobLookup): Run | u
     }
   }
   return lastOf(lookUp(name))
+}
+
+/** Whether the job holds a submitted command that its parents can still start without a retry. */
+export function hasWaitingSubmission(job: Job, lookUp: JobLookup): boolean {
+  // A command applies its job first, and chooses the runs to follow in a second call.
+  if (!job.one_off) return job.from_command === true && job.document.after.length > 0
+  const canStartIt = (name: string) => {
+    const parent = lookUp(name)
+    if (parent === undefined) return false
+    if (job.once?.parents[name]?.is_next || job.ready.some((each) => each.job === name)) return true
+    const toCome = [...parent.runs.filter((run) => !isOver(run)), ...unseenResults(job, parent)]
+    return toCome.some(isFollowedBy(job, name))
+  }
+  return followsOnce(job) && parentsOf(job.document).every(canStartIt)
 }
 
 /** The parents that the latest round lacks, and those at work whose result it will follow. */

@@ -12,8 +12,9 @@ import { because, maybe, refusalAbout } from '../core/reasons.ts'
 import { addWorkload, type Core, saveWorkload } from '../core/state.ts'
 import type { Change } from '../core/workload.ts'
 import { problemOfInputs } from '../files/sent-files.ts'
+import { hasWaitingSubmission } from './awaiting.ts'
 import { findCycle, type JobLookup, parentsOf } from './graph.ts'
-import type { Job, Run } from './job.ts'
+import { followsOnce, hasFollowed, type Job, type Run } from './job.ts'
 import { storable } from './records.ts'
 import { addRun, endRun } from './runs.ts'
 import { followThrottle } from './settings.ts'
@@ -79,6 +80,10 @@ export function jobChanges(
           'OTHER_OWNER',
           `belongs to ${author}, whose document this replaces; for a job of your own, choose another name`,
         ),
+      )
+    if (followsOnce(job) && (!hasFollowed(job) || hasWaitingSubmission(workload.document, others)))
+      warnings.push(
+        because('NAME_IN_USE', 'replaces an earlier submission with --after that has not run'),
       )
     const fixed = { kind: 'job' as const, name, change, fields: [...fields] }
     return {

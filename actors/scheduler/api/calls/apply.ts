@@ -22,6 +22,7 @@ import {
 import { leftStorageRefusals } from '../../data/left-storage.ts'
 import { sourceRefusals } from '../../files/sent-files.ts'
 import { jobChanges, jobRefusals } from '../../jobs/changes.ts'
+import { lookUpIn } from '../../jobs/workload.ts'
 import { loginRefusals } from '../../logins/launching.ts'
 import { unfitWarnings } from '../../placement/explain/unfit-documents.ts'
 import { groupWarnings } from '../../placement/explain/unfit-groups.ts'
@@ -89,9 +90,11 @@ function apply(
   ]
   const coming = unsent && new Set(unsent)
   const writers = writerWarnings(state.data, all, (each) => maySee(caller, each))
+  // A repeated request must not be refused for the submission that it has made itself.
+  const fresh = all.filter(({ workload }) => answerIn(workload.document, id) === undefined)
   const refusals = [
     ...(share_data ? [] : writers.flatMap(refusalOfWriter)),
-    ...(from_command && !overwrite ? overwriteRefusals(all) : []),
+    ...(from_command && !overwrite ? overwriteRefusals(fresh, lookUpIn(state.jobs)) : []),
     ...(leave_storage || overwrite ? [] : leftStorageRefusals(state.data, all)),
     ...cycleRefusals(state, documents.service),
     ...sourceRefusals(state.files, documents, (sha256) => plan && (coming?.has(sha256) ?? true)),

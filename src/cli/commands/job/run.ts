@@ -128,7 +128,7 @@ export const runCommand = command({
     ...waitSettings,
     ...idSetting,
     overwrite: option.flag(
-      "also replace a job that comes from a document, or has a schedule or storage, and let --results write to a folder with another run's results",
+      'also replace a job that comes from a document, has a schedule or storage, or waits for its --after, and let --results replace files that are not from this run',
     ),
     ...leaveStorageSetting,
     generate_name: option.flag(
