@@ -116,7 +116,7 @@ test('sent files keep their times, so that a stale build shows', slow, async () 
 test('private results stay private, also if they replace an earlier copy', slow, async () => {
   file('private/0/again', '')
   const line = 'mkdir -m 700 keys; touch key again keys/one; chmod 600 key again'
-  await meseta('job', 'run', '--results', at('private'), 'private', line)
+  await meseta('job', 'run', '--overwrite', '--results', at('private'), 'private', line)
   for (const name of ['key', 'again', 'keys/one'])
     assert.is(statSync(at('private', '0', name)).mode & 0o777, 0o600, name)
 })
