@@ -83,10 +83,15 @@ export async function packFiles<Documents extends Partial<WorkloadDocuments>>(
     return sent
   })
   const packed = new Map<Document, Document>()
+  let advice = 'docs/run/files.md describes the field.'
   for (const { document, kind, name, room } of withModules) {
     const place = [kind, name, 'module'].map(tomlKey).join('.')
     try {
-      if (kind === 'service') await requireState(document as ServiceDocument)
+      const lack = kind === 'service' ? await lackOfState(document as ServiceDocument) : undefined
+      if (lack !== undefined) {
+        advice = 'docs/develop/entities.md describes these fields.'
+        throw new Error(lack)
+      }
       const { main, entries } = await readModule(document, `${kind} ${name}`, room)
       const files = { ...document.files, [MODULE_FOLDER]: send(name, entries, place) }
       const sent = { ...document, module: posix.join(MODULE_FOLDER, main), files }
@@ -97,18 +102,16 @@ export async function packFiles<Documents extends Partial<WorkloadDocuments>>(
       problems.push(`${place}: ${(error as Error).message}`)
     }
   }
-  if (problems.length > 0)
-    throw usage(problems.join('\n'), 'docs/run/files.md describes the field.')
+  if (problems.length > 0) throw usage(problems.join('\n'), advice)
   return { documents: mapDocuments(documents, (each) => packed.get(each) ?? each), files }
 }
 
-/** @throws Error if every instance would fail at its start, for lack of a replicated state */
-async function requireState({ module = '', state_replicas, storage }: ServiceDocument) {
-  if (state_replicas !== undefined || !isFile(module) || !(await needsState(module))) return
+/** Says what to add if every instance would fail at its start, for lack of a replicated state. */
+async function lackOfState({ module = '', state_replicas, storage }: ServiceDocument) {
+  if (state_replicas !== undefined || !isFile(module) || !(await needsState(module)))
+    return undefined
   const lines = `${storage === undefined ? 'storage = "1GB" and ' : ''}state_replicas = 1`
-  throw new Error(
-    `it keeps entities or a replicated state, so add ${lines} to the service. To survive the loss of a host, set state_replicas and count to 3`,
-  )
+  return `it keeps entities or a replicated state, so add ${lines} to the service. To survive the loss of a host, set state_replicas and count to 3`
 }
 
 /** What a service or job may still have. */

@@ -124,13 +124,13 @@ test('a module that always keeps a state is refused without state_replicas', asy
     const files = { [`app/${module}`]: code, 'app/own.mjs': 'export const entities = () => {}' }
     return pack(`./${module}`, files).then(
       () => '',
-      (error: Error) => error.message,
+      ({ message, advice }) => `${message}\n${advice}`,
     )
   }
   for (const module of ['shop.mjs', 'shop.ts'])
     assert.match(
       await refusalOf('() => [hosts([])]', module),
-      'add storage = "1GB" and state_replicas = 1',
+      /add storage = "1GB" and state_replicas = 1.*\ndocs\/develop\/entities\.md/,
     )
   assert.is(await refusalOf('({ front }) => (front ? [] : [hosts([])])'), '')
   assert.is(await refusalOf('(hosts) => [hosts([])]'), '')
