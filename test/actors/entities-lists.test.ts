@@ -5,6 +5,7 @@ import { SortedNames } from '../../actors/state/sorted-names.ts'
 import { DescribeHost } from '../../protocol/entities/index.ts'
 import { message } from '../../protocol/schemas/message.ts'
 import { ListVariables } from '../../protocol/state/index.ts'
+import { UNREADABLE_MAX } from '../../protocol/work/entity-versions.ts'
 import { pid } from '../../src/runtime/index.ts'
 import { entityWorld } from '../support/entity-world.ts'
 import { assert, suite } from '../support/suite.ts'
@@ -119,6 +120,77 @@ test('stored entities follow a change of index and keepFinishedMs without a requ
   assert.equal(await pagesOf(e, {}), [['paid']])
   await update({ index: false })
   assert.equal(await variablesOf(e, '@state/'), [])
+  await e.w.stop()
+})
+
+const order = (paid: string, options = {}) =>
+  entity(
+    createMachine({
+      initial: 'unpaid',
+      states: { unpaid: { on: { PAY: paid } }, [paid]: {}, closed: {} },
+    }),
+    { label, ...options },
+  )
+const moving = (to: string) => ({
+  version: 2,
+  migrate: (stored) => ({ ...stored, value: stored.value === 'paid' ? to : stored.value }),
+})
+
+/** Has 30 unpaid orders, and after them by id, 120 paid ones. */
+async function shop(names = ['a'], options = {}) {
+  const e = await entityWorld([order('paid', options)], { names })
+  const ids = Array.from({ length: 150 }, (_, index) => `o/${100 + index}`)
+  await e.w.run(Promise.all(ids.map((id) => e.get(id).create())))
+  await e.w.run(Promise.all(ids.slice(30).map((id) => e.get(id).send({ type: 'PAY' }))))
+  return { ...e, counts: (options = {}) => e.outcome(e.handles[0].counts(options)) }
+}
+
+test('the first count and the first list after a state is renamed are complete', async () => {
+  const e = await shop()
+  await e.restart('a', [order('settled', moving('settled'))])
+  const page = e.handles[0].list({ state: 'settled', limit: 1_000 })
+  assert.equal(await e.counts(), { unpaid: 30, settled: 120, closed: 0 })
+  assert.is((await e.w.run(page)).entities.length, 120)
+  await e.w.stop()
+})
+
+test('the first count after the index is turned on is complete', async () => {
+  const e = await shop(['a'], { index: false })
+  await e.restart('a', [order('paid')])
+  assert.equal(await e.counts(), { unpaid: 30, paid: 120, closed: 0 })
+  await e.w.stop()
+})
+
+test('the first count after an update that moves entities between two states is complete', async () => {
+  const e = await shop()
+  const env = { MESETA_SERVICE: 'shop', MESETA_STATE_REPLICAS: 'a', [UNREADABLE_MAX]: '0' }
+  e.w.ports('a').host.env = () => env
+  await e.restart('a', [order('paid', moving('closed'))])
+  assert.equal(await e.counts(), { unpaid: 30, paid: 0, closed: 120 })
+  await e.w.stop()
+})
+
+for (const first of ['a', 'b', 'c'])
+  test(`a rolling update that renames a state on ${first} first gives no short count`, async () => {
+    const names = ['a', 'b', 'c']
+    const e = await shop(names)
+    const renamed = [order('settled', moving('settled'))]
+    await e.restart(first, renamed)
+    await e.w.advance(15_000)
+    const refusal = await e.w.run(e.handles[0].counts({ timeoutMs: 3_000 }).catch((error) => error))
+    assert.is(refusal.code, 'TIMEOUT')
+    assert.match(refusal.message, 'its index is incomplete')
+    assert.is((await pagesOf(e, {})).flat().length, 150)
+    for (const name of names) if (name !== first) await e.restart(name, renamed)
+    assert.equal(await e.counts(), { unpaid: 30, settled: 120, closed: 0 })
+    await e.w.stop()
+  })
+
+test('counts wait neither for the sweep after a restart, nor for unreadable entities', async () => {
+  const e = await shop()
+  await e.restart('a', [order('settled')])
+  await e.w.run(e.get('o/100').state())
+  assert.equal(await e.counts({ timeoutMs: 100 }), { unpaid: 30, settled: 0, closed: 0 })
   await e.w.stop()
 })
 

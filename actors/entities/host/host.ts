@@ -38,6 +38,7 @@ import { JobOwner } from '../jobs/owner.ts'
 import { idProblem, nameOf } from '../store/record.ts'
 import { Storage } from '../store/storage.ts'
 import { markNextWork } from './idle-time.ts'
+import { IndexCheck } from './inspection/index-check.ts'
 import { pageHandlers, pageMessages } from './inspection/pages.ts'
 import { isQuery, Query } from './inspection/queries.ts'
 import { Troubles } from './inspection/troubles.ts'
@@ -140,6 +141,7 @@ class EntityHost implements SweepHost {
   readonly tickets: TicketSweep = new TicketSweep(this)
   readonly mail: Sweep = mailSweep(this)
   readonly records: RecordSweep = new RecordSweep(this)
+  readonly index: IndexCheck = new IndexCheck(this)
   /**
    * The host's share may have changed since the sweep `records` last began, so it must run again.
    */
@@ -178,6 +180,7 @@ class EntityHost implements SweepHost {
       this.release()
       this.troubles.release()
       this.metrics.release()
+      this.index.forget()
       this.hasNewShare = true
     })
     this.caller = new Caller(cx, this.placement)
@@ -279,6 +282,7 @@ class EntityHost implements SweepHost {
     const known = this.#restored ?? position
     this.#restored = Math.max(known, position)
     if (position <= known) return
+    this.index.forget()
     this.hasNewShare = true
     this.refresh()
   }

@@ -28,9 +28,10 @@ import {
 import { isIndexOutdated } from '../store/state-index.ts'
 import { type Loaded, loadedOf, stateOptions } from '../store/storage.ts'
 import { amendment } from './commits/writing.ts'
+import type { IndexCheck } from './inspection/index-check.ts'
 import { troublesOf } from './inspection/inspection.ts'
 import { keepFailing } from './invocations/attempts.ts'
-import { Sweep, type SweepHost } from './sweeps.ts'
+import { BACKLOG_MAX, Sweep, type SweepHost } from './sweeps.ts'
 import { HORIZON_MS } from './turns/alarm.ts'
 import { openEntity } from './turns/opening.ts'
 import { retimed, Upgrade } from './updates/retiming.ts'
@@ -45,7 +46,8 @@ const BATCH_LENGTH = 100
 const BATCH_MS = 50
 /**
  * After a batch, the sweep rests for this multiple of the batch's time, so that requests hardly
- * notice the sweep. A batch of 30 ms, with its read, is followed by a rest of 270 ms.
+ * notice the sweep. A batch of 30 ms, with its read, is followed by a rest of 270 ms. See also
+ * `#hurries`.
  */
 const REST_FACTOR = 9
 /** The longest rest, and the rest after a failed read. */
@@ -75,6 +77,7 @@ const RESUMED_MAX = 100
 type RecordSweepHost = SweepHost & {
   readonly startedMs: number
   readonly rollout: Rollout
+  readonly index: IndexCheck
   readonly args: { readonly purgeMs: number }
 }
 type Found = readonly [EntityAddress, Loaded]
@@ -134,6 +137,13 @@ export class RecordSweep {
     this.#read(this.#host.troubles.names, () => (this.#isRechecking = false))
   }
 
+  /** Lists wait for an incomplete index, so the sweep then rests only if the node has a backlog. */
+  get #hurries(): boolean {
+    const { index, turns, storage } = this.#host
+    const backlog = storage.backlog + turns.lengthOf('timers')
+    return index.isWaiting && !turns.isBehind && backlog <= BACKLOG_MAX
+  }
+
   /** Checks the entities with these names, batch by batch. A failed read is repeated after 2 s. */
   #read(unread: readonly string[], then: () => void): void {
     if (unread.length === 0) return void then()
@@ -141,7 +151,8 @@ export class RecordSweep {
     const names = unread.slice(0, BATCH_LENGTH).map((name) => ENTITY_PREFIX + name)
     const startMs = cx.monotonic()
     const rest = (done: number) => {
-      const restMs = done > 0 ? REST_FACTOR * (cx.monotonic() - startMs) : REST_MS_MAX
+      const factor = this.#hurries ? 0 : REST_FACTOR
+      const restMs = done > 0 ? factor * (cx.monotonic() - startMs) : REST_MS_MAX
       cx.after(`rest ${cx.newId()}`, Math.min(restMs, REST_MS_MAX), () =>
         this.#read(unread.slice(done), then),
       )
@@ -196,6 +207,7 @@ export class RecordSweep {
     const { instance, deliveries } = openEntity(address, loaded, host)
     const { type, record, problem, receipts } = instance
     const isBusy = active?.isBusy
+    host.index.note(instance)
     if (!problem) for (const job of record.jobs ?? []) host.jobs.verify(address, job)
     const pausing = problem ? [] : this.#pausesToEnd(stored)
     if (pausing.length > 0) {

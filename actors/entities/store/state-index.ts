@@ -58,7 +58,12 @@ export function positionOf({ type }: Indexed, { snapshot }: EntityRecord): Posit
 export function indexPrefix(label: string, path: string): string {
   const isShort = /^[\w. -]{1,40}$/.test(path)
   const key = isShort ? path : `#${createHash('sha256').update(path).digest('hex').slice(0, 32)}`
-  return `@state/${label}/${key}/`
+  return `${indexFolder(label)}${key}/`
+}
+
+/** The prefix of the whole index of a type. */
+export function indexFolder(label: string): string {
+  return `@state/${label}/`
 }
 
 /**
@@ -99,6 +104,13 @@ export function isIndexOutdated(instance: Indexed): boolean {
   const { left, added, isFinished } = differenceOf(instance)
   if (left.length + added.length > 0) return true
   return isFinished !== (finished_ms !== undefined) || due_ms > expiryMsOf(instance)
+}
+
+/** Whether the index has a readable entity under other states than this code gives the entity. */
+export function isMisfiled(instance: Indexed): boolean {
+  if (instance.problem !== undefined) return false
+  const { left, added } = differenceOf(instance)
+  return left.length + added.length > 0
 }
 
 /**

@@ -5,7 +5,7 @@
  *
  * A machine with the option `index: true` also has an *index*: for each state that an entity is in,
  * a variable whose name ends in `TIME/ID`, where TIME says since when. Listing by state and
- * counting read only the index.
+ * counting read only the index, and wait while it is incomplete (index-check.ts).
  */
 
 import {
@@ -17,7 +17,7 @@ import { COUNT, type EntityPage, ListEntities } from '../../../../protocol/entit
 import { failure } from '../../../../protocol/errors.ts'
 import type { Payload, Reply } from '../../../../protocol/schemas/message.ts'
 import { ListVariables } from '../../../../protocol/state/index.ts'
-import type { Context, Outcome, Pid, ReplyTo } from '../../../../src/runtime/index.ts'
+import type { AskError, Context, Outcome, Pid, ReplyTo } from '../../../../src/runtime/index.ts'
 import { reasonOf } from '../../define/messages.ts'
 import type { Hosted } from '../../define/turn.ts'
 import { decodeData, encodeData } from '../../store/data.ts'
@@ -47,6 +47,8 @@ interface QueriesHost {
   readonly cx: Context
   readonly state: Pid
   readonly storage: Storage
+  /** See index-check.ts. */
+  readonly index: { check(type: Hosted, then: (obstacle?: string | AskError) => void): void }
 }
 
 type Range = Payload<typeof ListVariables>
@@ -77,7 +79,7 @@ export class Query {
     if (message === ReadHistory.name) this.#history(decoded(body) as Payload<typeof ReadHistory>)
     else if (message !== COUNT) this.#list(decoded(body) as Payload<typeof ListEntities>)
     else if (!type.isIndexed) this.#refuse(noIndex(type))
-    else this.#countAll(statePaths(type.machine!))
+    else this.#withIndex(() => this.#countAll(statePaths(type.machine!)))
   }
 
   /** Answers with the entries of one entity's history that follow the cursor `after`. */
@@ -103,7 +105,20 @@ export class Query {
     const problem = ListEntities.check(query) ?? listProblem(this.#type, query)
     if (problem !== undefined) return void this.#refuse(problem)
     const { state, prefix = '', after = '', limit = PAGE_LENGTH } = query
-    if (state === undefined) return void this.#listById(prefix, after, limit)
+    if (state === undefined) this.#listById(prefix, after, limit)
+    else this.#withIndex(() => this.#listByState(state, after, limit))
+  }
+
+  /** Calls `read` if the index is complete. Otherwise the caller asks again, or asks another node. */
+  #withIndex(read: () => void): void {
+    this.#host.index.check(this.#type, (obstacle) => {
+      if (obstacle === undefined) read()
+      else if (typeof obstacle === 'string') this.#fail(obstacle)
+      else this.#end({ ok: false, error: obstacle })
+    })
+  }
+
+  #listByState(state: string, after: string, limit: number): void {
     const folder = indexPrefix(this.#type.label, state)
     this.#names({ prefix: folder, after: folder + after, limit }, ({ names, more }) => {
       const entries = names.map((name) => name.slice(folder.length))
@@ -177,7 +192,7 @@ export class Query {
     this.#host.cx.answer(this.#held, encodeData(outcome))
   }
 
-  /** Ends a query that the replicated state did not answer. The caller then asks again. */
+  /** Ends a query that cannot be answered now. The caller then asks again. */
   #fail(reason: string): void {
     this.#host.cx.deny(this.#held, turnedAway(this.#type.label, reason))
   }

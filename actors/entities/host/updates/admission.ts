@@ -12,6 +12,7 @@ import { UNREADABLE_MAX } from '../../../../protocol/work/entity-versions.ts'
 import { child, type Pid, statechart } from '../../../../src/runtime/index.ts'
 import { addressOf, ENTITY_PREFIX } from '../../store/record.ts'
 import { type Loaded, loadedOf, stateOptions } from '../../store/storage.ts'
+import type { IndexCheck } from '../inspection/index-check.ts'
 import { TROUBLES_MAX } from '../inspection/troubles.ts'
 import { RETRY_MS, Sweep, type SweepHost } from '../sweeps.ts'
 import { openEntity } from '../turns/opening.ts'
@@ -40,8 +41,10 @@ const unready = child({
   traced: false,
 })
 
+type AdmissionHost = SweepHost & { readonly index: IndexCheck }
+
 export class Admission {
-  readonly #host: SweepHost
+  readonly #host: AdmissionHost
   readonly #unreadableMax: number
   /** The child that keeps the node unready. Undefined once the node may host entities. */
   #unready: Pid | undefined
@@ -50,7 +53,7 @@ export class Admission {
   /** When the check ends at the latest, by the monotonic clock. Set when the state first answers. */
   #untilMs: number | undefined
 
-  constructor(host: SweepHost) {
+  constructor(host: AdmissionHost) {
     this.#host = host
     this.#unreadableMax = Number(host.cx.host.env()[UNREADABLE_MAX] ?? Number.POSITIVE_INFINITY)
     // Nodes stop counting at `TROUBLES_MAX`, so such a number cannot be compared.
@@ -109,7 +112,9 @@ export class Admission {
 
   #open(name: string, loaded: Loaded): void {
     const address = addressOf(name)
-    const { problem } = openEntity(address, loaded, this.#host).instance
+    const { instance } = openEntity(address, loaded, this.#host)
+    this.#host.index.note(instance)
+    const { problem } = instance
     if (problem?.code !== 'ENTITY_UNREADABLE') return
     const count = (this.#found.get(address.entity)?.count ?? 0) + 1
     this.#found.set(address.entity, { count, problem: problem.message })
