@@ -1,5 +1,6 @@
 /** Calls about the secrets of the cluster. */
 import type { Reply } from '../../protocol/schemas/message.ts'
+import { shortName } from '../../protocol/work/names.ts'
 import {
   GetSecrets,
   RemoveSecret,
@@ -67,6 +68,28 @@ export async function refuseChangeOverData(
     `the secret ${name} has another value, and the data of ${services.join(', ')} may depend on it`,
     'The present value cannot be brought back. To replace it, add --overwrite.',
   )
+}
+
+/**
+ * A project may change only the secrets that it uses already. Somebody else has set the others.
+ * @param values by full name
+ * @param own short names
+ * @throws CommandError CONFLICT
+ */
+export async function refuseForeignChange(
+  client: ClusterClient,
+  values: ReadonlyMap<string, Uint8Array>,
+  own: readonly string[],
+): Promise<void> {
+  for (const [name, value] of values) {
+    if (own.includes(shortName(name))) continue
+    if ((await setSecret(client, name, value, { plan: true })).change === 'change')
+      throw new CommandError(
+        'CONFLICT',
+        `the secret ${name} has another value, and no service or job of this project uses it`,
+        'The present value cannot be brought back. To keep it, mark the secret as external in the file. To replace it, add --overwrite.',
+      )
+  }
 }
 
 /** @throws CommandError NOT_FOUND, or CONFLICT while it is used */

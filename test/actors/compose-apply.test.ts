@@ -279,7 +279,7 @@ volumes: { live: }`
   const notes: string[] = []
   const terminal = { note: (line: string) => void notes.push(line) }
   const removalOf = async (project) =>
-    removalOfProject(project, await contentsOf(client, project), true, terminal)
+    removalOfProject(project, await contentsOf(client, project), { removesOrphans: true }, terminal)
   const wiped = async (file: string) =>
     servicesToWipe(client, await removalOf(load({ 'compose.yaml': file })), terminal)
   const check = async () => {

@@ -4,9 +4,14 @@ import { join } from 'node:path'
 import { CommandError } from '../../src/base/command-error.ts'
 import { readFiles } from '../../src/cli/commands/apply.ts'
 import { withRootImages } from '../../src/cli/commands/team/settings.ts'
+import { projectIn } from '../../src/cli/options/files.ts'
 import { allCapabilities } from '../../src/containers/images/index.ts'
 import { applyApplication, planApplication } from '../../src/submit/compose/deploying.ts'
+import { contentsOf } from '../../src/submit/compose/survey.ts'
 import { resolveWorkload } from '../../src/submit/names.ts'
+import { openFiles } from '../../src/submit/reading.ts'
+import { setSecret } from '../../src/submit/secrets.ts'
+import { removalOfProject } from '../../src/workloads/import/compose/application/removal.ts'
 import { assert, suite } from '../support/suite.ts'
 import { temporaryDirectory } from '../support/temp.ts'
 import { WorkWorld } from '../support/work-world.ts'
@@ -116,16 +121,65 @@ test('one dry run is enough to plan, to create and to update a project', async (
   await w.stop()
 })
 
-test('a project that is named after its folder is not applied from another folder', async () => {
+/** Commands for the projects in the folders PARENT/app. */
+async function inFolders() {
   const { w, client, directory } = await member({ users: ['root'] })
-  const apply = async (parent: string, services: string, options = {}) => {
+  const terminal = { env: { PW: 'of the file' }, note() {}, out() {} }
+  const write = (parent: string, services: string) => {
     const path = join(directory, parent, 'app', 'compose.yaml')
     mkdirSync(join(path, '..'), { recursive: true })
     writeFileSync(path, `services:\n${services}`)
-    const terminal = { env: {}, note() {}, out() {} }
-    const application = await (await readFiles([path], options, terminal))(client)
-    return (await applyApplication(client, application, terminal)).map(({ change }) => change)
+    return [path]
   }
+  return {
+    w,
+    client,
+    call: (type: string, fields: object) =>
+      client.request('', { type, [type.toLowerCase()]: fields }),
+    async apply(parent: string, services: string, options = {}) {
+      const read = await readFiles(write(parent, services), options, terminal)
+      const changes = await applyApplication(client, await read(client), terminal)
+      return changes.map(({ change }) => change)
+    },
+    async removal(parent: string, services: string, options = {}) {
+      const project = projectIn(openFiles(write(parent, services)), {}, terminal)
+      return removalOfProject(project, await contentsOf(client, project), options, terminal)
+    },
+  }
+}
+
+test('a project neither replaces nor removes a service that it has not made', async () => {
+  const { w, call, apply, removal } = await inFolders()
+  const web = service('web')
+  const byHand = (document: object) =>
+    call('APPLY_WORK', { work: { role: 'shop/app', service: { web: document } } })
+  await byHand({ command: 'sleep infinity' })
+  const refusal = 'this project did not make service shop/app/web'
+  assert.match(await apply('a', web).catch(String), refusal)
+  assert.match(await removal('a', web).catch(String), refusal)
+  assert.equal((await removal('a', web, { overwrite: true })).services, ['shop/app/web'])
+  assert.equal(await apply('a', web, { overwrite: true }), ['replace'])
+  assert.equal((await removal('a', web)).services, ['shop/app/web'])
+
+  // The oldest conversions have no labels.
+  await byHand({ command: 'sleep infinity', port_variables: false })
+  assert.equal((await removal('a', web)).services, ['shop/app/web'])
+  await w.stop()
+})
+
+test('a project neither replaces nor removes a secret that it does not use yet', async () => {
+  const { w, client, apply, removal } = await inFolders()
+  const file = `${service('web', 'secrets: [pw]')}secrets: { pw: { environment: PW } }`
+  await setSecret(client, 'shop/app/pw', Buffer.from('by hand'))
+  assert.equal((await removal('a', file)).secrets, [])
+  assert.match(await apply('a', file).catch(String), 'the secret shop/app/pw has another value')
+  await apply('a', file, { overwrite: true })
+  assert.equal((await removal('a', file)).secrets, ['shop/app/pw'])
+  await w.stop()
+})
+
+test('a project that is named after its folder is not applied from another folder', async () => {
+  const { w, apply } = await inFolders()
   const refusal = /shop\/app was applied from another folder/
   const [web, other] = ['web', 'other'].map((name) => service(name))
   await apply('a', web + service('cache'))

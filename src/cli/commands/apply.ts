@@ -10,14 +10,16 @@ import { targetOf } from '../../submit/compose/survey.ts'
 import { readInCluster } from '../../submit/images.ts'
 import { notePrivatePorts } from '../../submit/private-ports.ts'
 import { openFiles, workIn } from '../../submit/reading.ts'
+import { refuseForeignChange } from '../../submit/secrets.ts'
 import { warnOfUnservedPorts } from '../../submit/unserved-ports.ts'
 import { oncePerLine, type Terminal } from '../../terminal/terminal.ts'
-import { refuseOtherFolder } from '../../workloads/import/compose/application/folder.ts'
+import { refuseTakeover, secretsInUse } from '../../workloads/import/compose/application/folder.ts'
 import {
   type Application,
   applicationOf,
 } from '../../workloads/import/compose/application/index.ts'
 import { checkProject } from '../../workloads/import/compose/checking.ts'
+import { nameOf } from '../../workloads/import/compose/site.ts'
 import type { WorkloadDocuments } from '../../workloads/spec.ts'
 import { command } from '../options/command.ts'
 import {
@@ -62,9 +64,14 @@ export async function readFiles(
   const { remove_orphans: removesOrphans = false, share_data: sharesData = false } = options
   return async (client) => {
     const target = await targetOf(client, project)
-    if (!options.overwrite) refuseOtherFolder(project, target)
+    if (!options.overwrite)
+      refuseTakeover(project, target, [...project.services.keys()].map(nameOf))
     const site = siteOf(options, (image) => readInCluster(client, target.role, image))
-    return applicationOf({ project, site, removesOrphans, sharesData }, target, terminal)
+    const request = { project, site, removesOrphans, sharesData }
+    const application = await applicationOf(request, target, terminal)
+    if (!options.overwrite)
+      await refuseForeignChange(client, application.secrets, secretsInUse(project, target))
+    return application
   }
 }
 

@@ -6,7 +6,6 @@ import { roleSetting } from '../../submit/client.ts'
 import { contentsOf } from '../../submit/compose/survey.ts'
 import { openFiles, workIn } from '../../submit/reading.ts'
 import { dataOf, removalOfDocuments, remove } from '../../submit/removing.ts'
-import { refuseOtherFolder } from '../../workloads/import/compose/application/folder.ts'
 import { removalOfProject } from '../../workloads/import/compose/application/removal.ts'
 import type { Project } from '../../workloads/import/compose/index.ts'
 import { command } from '../options/command.ts'
@@ -24,7 +23,7 @@ export const removeCommand = command({
   operands: '[files...]',
   summary: 'Remove the services and jobs of files, but keep their data.',
   about:
-    'Waits until the instances have ended. Of a Compose file, it removes the services of all profiles, and the secrets that "apply" has set.',
+    'Waits until the instances have ended. Of a Compose file, it removes the services of all profiles, and the secrets of the file that they use.',
   examples: [
     ['meseta remove -f compose.yaml', 'the next "apply" finds the data again'],
     ['meseta remove -f shop.toml --volumes --yes', 'also deletes the data'],
@@ -46,8 +45,8 @@ export const removeCommand = command({
     return withCluster(options, async (client) => {
       const ofProject = async (project: Project) => {
         const contents = await contentsOf(client, project)
-        if (!options.overwrite) refuseOtherFolder(project, contents)
-        return removalOfProject(project, contents, options.remove_orphans, terminal)
+        const { remove_orphans: removesOrphans, overwrite } = options
+        return removalOfProject(project, contents, { removesOrphans, overwrite }, terminal)
       }
       const removal = 'job' in given ? removalOfDocuments(given) : await ofProject(given)
       const data = await dataOf(client, removal, terminal)

@@ -42,7 +42,7 @@ export const projectSettings = {
 
 export const otherFolderSetting = {
   overwrite: option.flag(
-    'Compose: go on even if the project was applied from another folder of the same name',
+    'Compose: go on even if another folder or file has made services, secrets or data with these names',
   ),
 }
 

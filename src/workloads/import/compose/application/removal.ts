@@ -2,9 +2,10 @@
 import type { WorkHome, WorkStorage } from '../../../../../protocol/work/index.ts'
 import { qualifyName, shortName } from '../../../../../protocol/work/names.ts'
 import { withUsageErrors } from '../checking.ts'
-import { type ClusterFacts, namesIn, type Project } from '../index.ts'
+import { namesIn, type Project } from '../index.ts'
 import { deletablePaths, isVolumeAt, leftStorage } from '../own-data.ts'
 import type { Notes } from '../value.ts'
+import { refuseTakeover, type StoredFolders, secretsInUse } from './folder.ts'
 import { orphansOf } from './orphans.ts'
 
 /** The cluster need not have these names. */
@@ -19,19 +20,21 @@ export interface Removal {
 }
 
 /** What the cluster has in the role of a project. */
-export interface RoleContents extends Pick<ClusterFacts, 'service' | 'job'> {
-  readonly role: string
+export interface RoleContents extends StoredFolders {
   readonly storage: readonly WorkStorage[]
 }
 
-/** @param removes whether its orphans go too */
+/** @throws CommandError CONFLICT */
 export function removalOfProject(
   project: Project,
-  { role, service, job, storage }: RoleContents,
-  removes: boolean,
+  contents: RoleContents,
+  { removesOrphans: removes, overwrite }: { removesOrphans: boolean; overwrite: boolean },
   notes: Notes,
 ): Removal {
+  const { role, service, job, storage } = contents
   const { work, secrets, hasStorage, mountsStorage } = withUsageErrors(() => namesIn(project))
+  if (!overwrite) refuseTakeover(project, contents, work)
+  const used = secretsInUse(project, contents)
   const isWanted = (_: string, name: string) => work.includes(name)
   const orphans = orphansOf(project, role, { service, job }, { isWanted, removes }, notes)
   const full = (name: string) => qualifyName(name, role)
@@ -53,7 +56,7 @@ export function removalOfProject(
   return {
     services: ofKind('service'),
     jobs: ofKind('job'),
-    secrets: secrets.map(full),
+    secrets: secrets.filter((name) => used.includes(name)).map(full),
     storage: named.filter((name) => hasStorage(name) && !left.includes(name)).map(full),
     mayWipe(fullName, { labels, volumes }) {
       const name = shortName(fullName)
