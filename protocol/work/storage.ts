@@ -8,8 +8,15 @@ import { answered } from '../schemas/calls.ts'
 import { list } from '../schemas/paging.ts'
 import { Double, mapOf, named, Uint32 } from '../schemas/schema.ts'
 import type { Volume } from '../v1/resources.ts'
-import { identified, name } from './fields.ts'
+import { folder_digest, identified, name } from './fields.ts'
 import { ReplacedData } from './services.ts'
+
+/** What data keeps of the removed services and jobs that had it. */
+const leftBehind = {
+  folder_digest,
+  /** The full names of the services' secrets. */
+  secrets: Type.Optional(Type.Array(Type.String())),
+}
 
 const storage = Type.Object({
   /** With its role, like the name of a service. */
@@ -39,6 +46,7 @@ const storage = Type.Object({
   used: Type.Boolean(),
   /** The data that it had before its own restores. Oldest first. */
   replaced: Type.Optional(Type.Array(ReplacedData)),
+  ...leftBehind,
 })
 export interface WorkStorage extends Static<typeof storage> {}
 export const WorkStorage = named<WorkStorage>('Work.Storage', storage)
@@ -51,6 +59,7 @@ const retained = Type.Object({
   index: Uint32,
   /** Sizes in MB, by directory. */
   volumes: mapOf(Double),
+  ...leftBehind,
 })
 export interface WorkRetainedData extends Static<typeof retained> {}
 export const WorkRetainedData = named<WorkRetainedData>('Work.RetainedData', retained)

@@ -15,6 +15,7 @@ import { usesStorage } from '../workloads/storage.ts'
 import { secretOf, secretsIn } from '../workloads/uses.ts'
 import { localAuthor } from './applying.ts'
 import { callScheduler, describeService, inAllRoles, unlessMissing } from './client.ts'
+import { readNamedStorage } from './storage.ts'
 
 export type SecretChange = Reply<typeof SetSecret>['set_secret']
 
@@ -40,7 +41,7 @@ export async function setSecret(
 
 /**
  * Stored data may be unusable without the present value, which nobody can read back.
- * @throws CommandError CONFLICT if a service with storage would get another value
+ * @throws CommandError CONFLICT if a service with storage uses the secret, or a removed one has left data
  */
 export async function refuseChangeOverData(
   client: ClusterClient,
@@ -53,7 +54,7 @@ export async function refuseChangeOverData(
   const secret = (await listSecrets(everywhere)).find((each) => each.name === name)
   // The value of a locked secret is lost already.
   if (secret === undefined || secret.locked) return
-  const services: string[] = []
+  const services = await keptDataWith(client, given)
   for (const user of secret.used_by.filter(({ kind }) => kind === 'service')) {
     const found = await unlessMissing(describeService(everywhere, user.name))
     const document = found?.document as ServiceDocument | undefined
@@ -68,6 +69,18 @@ export async function refuseChangeOverData(
     `the secret ${name} has another value, and the data of ${services.join(', ')} may depend on it`,
     'The present value cannot be brought back. To replace it, add --overwrite.',
   )
+}
+
+/** The removed services, and the named storage of removed services, that have had a secret. */
+export async function keptDataWith(client: ClusterClient, given: string): Promise<string[]> {
+  const { fullName } = await readNamedStorage(client)
+  const { all, retained } = await readNamedStorage(inAllRoles(client))
+  const hasHad = ({ secrets }: { readonly secrets?: readonly string[] }) =>
+    secrets?.includes(fullName(given))
+  return [
+    ...new Set(retained.filter(hasHad).map(({ service }) => `the removed service ${service}`)),
+    ...all.filter((each) => each.location && hasHad(each)).map(({ name }) => `the storage ${name}`),
+  ]
 }
 
 /**

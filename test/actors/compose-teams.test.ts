@@ -134,8 +134,8 @@ async function inFolders() {
   return {
     w,
     client,
-    call: (type: string, fields: object) =>
-      client.request('', { type, [type.toLowerCase()]: fields }),
+    call: (type: string, fields?: object) =>
+      client.request('', { type, ...(fields && { [type.toLowerCase()]: fields }) }),
     async apply(parent: string, services: string, options = {}) {
       const read = await readFiles(write(parent, services), options, terminal)
       const changes = await applyApplication(client, await read(client), terminal)
@@ -191,6 +191,24 @@ test('a project that is named after its folder is not applied from another folde
   assert.match(await apply('a', web + service('cache')).catch(String), refusal)
   assert.equal(await apply('c', web, { project_name: 'app' }), ['none'])
   assert.equal(await apply('d', `${web}name: app`), ['none'])
+  await w.stop()
+})
+
+test('the storage that a removed project has left stays with its folder', async () => {
+  const { w, call, apply, removal } = await inFolders()
+  const file = `${db}volumes: { rows: }`
+  await apply('a', file)
+  // These agents run no images, so another service creates the volume.
+  const seed = { command: 'sleep infinity', storage: { rows: { name: 'rows', size: 10 } } }
+  await call('APPLY_WORK', { work: { role: 'shop/app', service: { seed } } })
+  await w.until(async () => (await call('GET_NAMED_STORAGE')).get_named_storage.storage[0].location)
+  for (const name of ['db', 'seed']) await call('REMOVE_SERVICE', { name: `shop/app/${name}` })
+  const refusal = 'shop/app was applied from another folder'
+  assert.match(await apply('b', file).catch(String), refusal)
+  assert.match(await removal('b', file).catch(String), refusal)
+  assert.equal((await removal('a', file)).storage, ['shop/app/rows'])
+  assert.equal(await apply('b', file, { overwrite: true }), ['create'])
+  assert.equal(await apply('b', file), ['none'])
   await w.stop()
 })
 

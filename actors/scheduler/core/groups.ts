@@ -101,8 +101,16 @@ export interface PendingTask {
   readonly binding?: VolumeBinding
 }
 
+/** What data keeps of the removed services and jobs that had it. */
+export interface LeftBehind {
+  /** Of the folder that their Compose project was last applied from. */
+  readonly folder_digest?: string
+  /** The full names of the services' secrets. The data may be unusable without their values. */
+  readonly secrets?: readonly string[]
+}
+
 /** The agent and the volumes that hold the data of an instance, or of named storage. */
-export interface VolumeBinding {
+export interface VolumeBinding extends LeftBehind {
   /** In the label of its reservations, and at the beginning of its volume ids. */
   readonly id: string
   /** The principal of its reservations and volumes, by which the masters guard them. */

@@ -2,7 +2,7 @@
 import type { Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import { storageOf } from '../../../src/workloads/uses.ts'
-import type { VolumeBinding } from '../core/groups.ts'
+import type { LeftBehind, VolumeBinding } from '../core/groups.ts'
 import type { Core } from '../core/state.ts'
 import type { TaskRecord } from '../core/task-records.ts'
 import type { HasIdempotencyRecords, Workload } from '../core/workload.ts'
@@ -10,7 +10,7 @@ import type { Holder } from './subjects.ts'
 
 export const namedPrefix = 'named-storage/'
 
-export interface NamedStorage extends HasIdempotencyRecords {
+export interface NamedStorage extends HasIdempotencyRecords, LeftBehind {
   /** With its role. */
   readonly name: string
   readonly created_ms: number

@@ -4,30 +4,63 @@ import { defined } from '../../../src/base/defined.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
 import type { ServiceDocument } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
-import type { VolumeBinding, VolumeBindings } from '../core/groups.ts'
+import { secretOf, secretsIn, storageOf } from '../../../src/workloads/uses.ts'
+import type { LeftBehind, VolumeBinding, VolumeBindings } from '../core/groups.ts'
 import type { PendingRemoval } from '../core/state.ts'
 import { servicePrefix, type Workload, type WorkloadRecord } from '../core/workload.ts'
+import { namedPrefix } from './mounts.ts'
+import { saveNamed } from './named.ts'
 import { type DataState, storagePrefix } from './state.ts'
+
+/** For each named storage, which any number of services may mount over time. */
+const SECRETS_MAX = 1000
 
 /** Call this before a service is removed. */
 export function retainVolumes(
   state: DataState,
-  { name, homes: bindings = {} }: WorkloadRecord,
-  { place: { same_host }, labels: all = {} }: ServiceDocument,
+  { name, homes: bindings = {}, folder_digest }: WorkloadRecord,
+  document: ServiceDocument,
   then: () => void,
 ): void {
+  const { place, labels: all = {} } = document
+  const secrets = secretsIn(document).map((each) => secretOf(name, each))
   const names = Object.entries(all).filter(([key]) => key.startsWith(volumeLabelPrefix))
   const labels = names.length > 0 && { labels: Object.fromEntries(names) }
   if (Object.keys(bindings).length === 0) then()
   else {
-    const homes = mapValues(bindings, ({ same_host: _, ...binding }) => ({
+    const homes = mapValues(bindings, ({ same_host: _, secrets: __, ...binding }) => ({
       ...binding,
       ...labels,
-      ...defined({ same_host }),
+      ...defined({ same_host: place.same_host }),
+      ...leftBehind({ folder_digest, secrets }),
     }))
     state.retainedVolumes.set(name, homes)
     state.records.put(storagePrefix + name, { homes }, then)
   }
+}
+
+/** Call this before a service or job is removed. Returns the records that have changed. */
+export function retainNamedStorage(state: DataState, workload: Workload): string[] {
+  const { name: user, folder_digest } = workload.document
+  return [...workload.templates('all')].flatMap((template) => {
+    // A job is usually a client of the service that owns the data.
+    const own = workload.isLasting ? secretsIn(template).map((each) => secretOf(user, each)) : []
+    return storageOf(user, template).flatMap(([name]) => {
+      const storage = state.namedStorage.get(name)
+      if (storage === undefined || (folder_digest === undefined && own.length === 0)) return []
+      const secrets = [...new Set([...(storage.secrets ?? []), ...own])].slice(-SECRETS_MAX)
+      saveNamed(state, Object.assign(storage, leftBehind({ folder_digest, secrets })))
+      return namedPrefix + name
+    })
+  })
+}
+
+/** Only these two fields, and only if they say something. */
+export function leftBehind({
+  folder_digest,
+  secrets = [],
+}: { [Field in keyof LeftBehind]: LeftBehind[Field] | undefined }) {
+  return defined({ folder_digest, secrets: secrets.length > 0 ? [...secrets] : undefined })
 }
 
 /** The volumes that may have data and that no task has, in the order of the names. */
@@ -55,8 +88,10 @@ function idleDataOf(workload: Workload): WorkRetainedData[] {
 }
 
 function dataIn(service: string, bindings: VolumeBindings, removed: boolean): WorkRetainedData[] {
-  return Object.entries(bindings).flatMap(([index, { used, volumes }]) =>
-    used ? { service, removed, index: Number(index), volumes } : [],
+  return Object.entries(bindings).flatMap(([index, { used, volumes, ...rest }]) =>
+    used
+      ? { service, removed, index: Number(index), volumes, ...(removed && leftBehind(rest)) }
+      : [],
   )
 }
 

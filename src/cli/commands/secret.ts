@@ -6,9 +6,15 @@ import { withCluster } from '../../cluster/connection.ts'
 import { loginSecretProblem } from '../../containers/images/index.ts'
 import { referenceProblem } from '../../security/secrets/index.ts'
 import * as option from '../../settings/option.ts'
-import { connectionSettings, outputSettings } from '../../settings/shared-settings.ts'
+import {
+  confirmed,
+  connectionSettings,
+  outputSettings,
+  yesSetting,
+} from '../../settings/shared-settings.ts'
 import { replaceSecretKey } from '../../submit/secret-key.ts'
 import {
+  keptDataWith,
   listSecrets,
   refuseChangeOverData,
   removeSecret,
@@ -40,7 +46,9 @@ const set = command({
     exact: option.flag(
       'keep every byte, also the newline of a single line; the value may be binary or empty',
     ),
-    overwrite: option.flag('also change a secret that a service with storage uses'),
+    overwrite: option.flag(
+      'also change a secret that a service with storage uses, or has used before its removal',
+    ),
   },
   async run({ options, operands: [name = ''], terminal }) {
     // It is not quoted, because NAME=VALUE is a likely mistake.
@@ -154,8 +162,12 @@ const rm = clusterCommand({
   operands: '<names...>',
   summary: 'Remove secrets that no service or job uses.',
   examples: [['meseta secret rm db-password', 'its value cannot be brought back']],
-  shared: roleSetting,
-  async run({ operands, client, terminal }) {
+  shared: { ...roleSetting, ...yesSetting },
+  async run({ options, operands, client, terminal }) {
+    for (const name of operands) {
+      const kept = (await keptDataWith(client, name)).join(', ')
+      if (kept !== '') confirmed(options, `the data of ${kept} may depend on the secret ${name}`)
+    }
     for (const name of new Set(operands)) {
       await removeSecret(client, name).catch((error: unknown) => {
         if (!(error instanceof CommandError) || error.code !== 'NOT_FOUND') throw error

@@ -40,13 +40,22 @@ export async function contentsOf(client: ClusterClient, project: Project) {
   const ofLogin = async () =>
     ((await callScheduler(client, GetServices, {})) as Namespaces).login_role
   const role = roleOfProject(project, roleOf(client) ?? (await ofLogin()))
-  const [services, jobs, { all, fullName }] = await Promise.all([
+  const [services, jobs, { all, retained, fullName }] = await Promise.all([
     storedWork(client, 'service', role),
     storedWork(client, 'job', role),
     readNamedStorage(inAllRoles(client)),
   ])
-  const storage = all.filter(({ name }) => name === fullName(qualifyName(shortName(name), role)))
-  const digests = [...services, ...jobs].flatMap(({ name, folder_digest }) =>
+  const isInRole = (name: string) => name === fullName(qualifyName(shortName(name), role))
+  const storage = all.filter(({ name }) => isInRole(name))
+  const keptData = [
+    ...retained
+      .filter(({ service }) => isInRole(service))
+      .map((each) => ({ ...each, name: shortName(each.service) })),
+    ...storage
+      .filter((each) => !each.external && each.services.length + each.jobs.length === 0)
+      .map((each) => ({ ...each, name: `@${shortName(each.name)}` })),
+  ]
+  const digests = [...keptData, ...services, ...jobs].flatMap(({ name, folder_digest }) =>
     folder_digest === undefined ? [] : [[name, folder_digest] as const],
   )
   return {

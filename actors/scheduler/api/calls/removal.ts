@@ -15,7 +15,7 @@ import { deleteWorkload, untrackTask } from '../../core/tables.ts'
 import type { Workload } from '../../core/workload.ts'
 import { dropUnplacedStorage } from '../../data/named.ts'
 import { recordRemovedTasks } from '../../data/removed-tasks.ts'
-import { retainVolumes } from '../../data/retained.ts'
+import { retainNamedStorage, retainVolumes } from '../../data/retained.ts'
 import { idleJobs } from '../../jobs/expiry.ts'
 import { isActive } from '../../jobs/job.ts'
 import { JobWorkload, jobOf, jobWorkloads } from '../../jobs/workload.ts'
@@ -132,7 +132,10 @@ function removeWorkload(
     if (!wasIdle || state.dirty.size > 0) scheduleEvaluation(state)
     done()
   }
-  const storage = recordRemovedTasks(state.data, workload)
+  const storage = [
+    ...recordRemovedTasks(state.data, workload),
+    ...retainNamedStorage(state.data, workload),
+  ]
   removeRecord(state, record, () => state.workloads.has(record), {
     whenRecorded: (then) => whenRecorded(() => whenSaved(state, [...storage, ...keys], then)),
     done: end,

@@ -14,7 +14,7 @@ import { type NamedStorage, namedPrefix, usersOfStorage } from '../../data/mount
 import { removeNamed, saveNamed } from '../../data/named.ts'
 import { restoreNameOf } from '../../data/restore.ts'
 import { lostDataOf, replacedOf } from '../../data/restores.ts'
-import { dropRetainedVolumes, retainedData } from '../../data/retained.ts'
+import { dropRetainedVolumes, leftBehind, retainedData } from '../../data/retained.ts'
 import { type DataState, storagePrefix } from '../../data/state.ts'
 import type { Holder } from '../../data/subjects.ts'
 import { transfersWith } from '../../data/transfer.ts'
@@ -172,7 +172,7 @@ function obsoleteOf(state: DataState, holder: Holder, keptId: string) {
 function describer(state: DataState): (storage: NamedStorage) => WorkStorage {
   const all = usersOfStorage(state, 'all')
   const running = usersOfStorage(state, 'running')
-  return ({ name, size, external, binding: own, services: former = [] }) => {
+  return ({ name, size, external, binding: own, services: former = [], ...rest }) => {
     const lost = lostDataOf(state, { storage: name })?.binding
     const binding = all.get(name)?.length ? (own ?? lost) : (lost ?? own)
     const namesOf = (isLasting: boolean) =>
@@ -196,6 +196,7 @@ function describer(state: DataState): (storage: NamedStorage) => WorkStorage {
       jobs: namesOf(false),
       former_services: former.filter((each) => !services.includes(each)),
       used: running.has(name),
+      ...leftBehind(rest),
       ...replacedOf(state, restoreNameOf({ name, named_storage: true })),
     }
   }

@@ -17,7 +17,7 @@ export function folderDigestOf({ directory }: Project): string {
 export interface StoredFolders extends Documents {
   /** The project's role. */
   readonly role: string
-  /** By the short name of each service and job that has one. */
+  /** By the short name of each service and job, also if only its data is left. Unmounted storage is `@NAME`. */
   readonly folderDigests: ReadonlyMap<string, string>
 }
 
@@ -71,6 +71,6 @@ function refuseOtherFolder(project: Project, { role, folderDigests }: StoredFold
   throw new CommandError(
     'CONFLICT',
     `the project ${role} was applied from another folder`,
-    'This one has only the name of its folder. If it is a different project, give it its own name with "name:" in the file. If it is the same project, add --overwrite.',
+    'Its services or its data are still there, and this project has only the name of its folder. If it is a different project, give it its own name with "name:" in the file. If it is the same project, add --overwrite.',
   )
 }
