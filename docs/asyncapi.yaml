@@ -17102,6 +17102,8 @@ components:
           type: "object"
           additionalProperties:
             type: "number"
+        created_ms:
+          type: "number"
         labels:
           type: "object"
           additionalProperties:
@@ -17496,6 +17498,13 @@ components:
           type: "object"
           additionalProperties:
             type: "number"
+        folder_digest:
+          type: "string"
+          maxLength: 64
+        secrets:
+          type: "array"
+          items:
+            type: "string"
     Work.Route:
       type: "object"
       required:
@@ -18317,6 +18326,8 @@ components:
               type: "string"
             hostname:
               type: "string"
+            created_ms:
+              type: "number"
         services:
           type: "array"
           items:
@@ -18350,6 +18361,13 @@ components:
                 type: "array"
                 items:
                   type: "string"
+        folder_digest:
+          type: "string"
+          maxLength: 64
+        secrets:
+          type: "array"
+          items:
+            type: "string"
     Work.Submission:
       type: "object"
       required:

@@ -484,6 +484,8 @@ const home = Type.Object({
   hostname: Type.String(),
   /** Ids and sizes (MB) of its volumes. */
   volumes: mapOf(Double),
+  /** When its data began on empty volumes. Absent after a restore, and for volumes of earlier releases. */
+  created_ms: Type.Optional(Double),
   /** Of a removed service: its labels that name the volumes. */
   labels: Type.Optional(mapOf(Type.String())),
   /** Of a removed service: the ids of the other homes of this instance that the scheduler is deleting. */

@@ -35,6 +35,8 @@ const storage = Type.Object({
       volume: Type.String(),
       agent_id: Type.String(),
       hostname: Type.String(),
+      /** When its data began on empty volumes. Absent after a restore, and for volumes of earlier releases. */
+      created_ms: Type.Optional(Double),
     }),
   ),
   /** Those that mount it, or may do so again without a change of their documents. */

@@ -2,6 +2,8 @@
 import * as fs from 'node:fs'
 import { qualifyName, roleOfName } from '../../protocol/work/names.ts'
 import { CommandError } from '../base/command-error.ts'
+import type { ClusterClient } from '../cluster/connection.ts'
+import { homesOf, readNamedStorage } from '../submit/storage.ts'
 import { timestampWithZone } from '../terminal/times.ts'
 import { storageOfSubject } from './data/part.ts'
 import { originOfState } from './state-file.ts'
@@ -11,6 +13,11 @@ import { describeArchive } from './storage/reading.ts'
 
 /** A full name, and the index of an instance. The name is empty for a packed directory. */
 type Subject = Pick<Description, 'service' | 'index'>
+
+/** Whether a save would replace a file with contents, without having been told to. */
+export function needsCheck(path: string, { force }: { readonly force: boolean }): boolean {
+  return !force && Boolean(fs.statSync(path, { throwIfNoEntry: false })?.size)
+}
 
 /**
  * Lets a save replace only an empty file, or an earlier save of the same data.
@@ -23,7 +30,7 @@ export function requireReplaceable(
   what: string,
   isEarlierSave: (path: string) => boolean,
 ): void {
-  if (force || !fs.statSync(path, { throwIfNoEntry: false })?.size) return
+  if (!needsCheck(path, { force })) return
   try {
     if (isEarlierSave(path)) return
   } catch (error) {
@@ -42,6 +49,33 @@ export function isArchiveOf(path: string, subject: Subject, folders: readonly st
   const description = describeArchive(path)
   const owners = folders.map((folder) => ownerOf(subject, folder))
   return description.volumes.every(({ folder }) => owners.includes(ownerOf(description, folder)))
+}
+
+/**
+ * After a wipe, the same names stand for other data, and the file may be the only copy of the former.
+ * @param subject whose data the archive has, as this client names it
+ * @throws CommandError CONFLICT
+ */
+export async function requireSameVolumes(
+  client: ClusterClient,
+  path: string,
+  subject: Subject,
+  { saved, volumes }: Pick<Description, 'saved' | 'volumes'>,
+): Promise<void> {
+  const { all, fullName } = await readNamedStorage(client)
+  for (const { folder } of volumes) {
+    const storage = storageOfSubject(folder)
+    const named = storage && fullName(qualifyName(storage, roleOfName(subject.service)))
+    const present = named
+      ? all.find(({ name }) => name === named)?.location
+      : (await homesOf(client, subject.service)).find(({ index }) => index === subject.index)
+    if (present === undefined || (present.created_ms ?? 0) > Date.parse(saved))
+      throw new CommandError(
+        'CONFLICT',
+        `${path} was ${originText(ownerOf(subject, folder), saved)}, and the cluster no longer has that data`,
+        'The file may be the only copy. Restore it, choose another file, or overwrite it with --force.',
+      )
+  }
 }
 
 export function isProjectFileOf(path: string, role: string): boolean {

@@ -1,4 +1,5 @@
 /** What commands do not destroy without being told, on a whole cluster in memory. */
+import { requireSameVolumes } from '../../src/backup/saved-files.ts'
 import { CommandError } from '../../src/base/command-error.ts'
 import { keptDataWith, refuseChangeOverData, setSecret } from '../../src/submit/secrets.ts'
 import { RestoringCluster } from '../support/restoring.ts'
@@ -41,6 +42,46 @@ for (const [what, storage, forget] of [
     await w.world.advance(30_000)
     for (const [type, name] of Object.entries(forget)) await cluster.call(type, { name })
     assert.is(await change('pw'), undefined)
+    await w.stop()
+  })
+
+for (const [folder, data, forget] of [
+  ['data', 10, { FORGET_STORAGE: {} }],
+  ['@rows', { name: 'rows', size: 10 }, { FORGET_NAMED_STORAGE: { name: 'rows', keep: true } }],
+] as const)
+  test(`a save of ${folder} from before a wipe is replaced only after a restore`, async () => {
+    const { cluster, w, client } = await start()
+    const scale = async (count: number) => {
+      await w.apply({ service: { db: { command: 'sleep infinity', storage: { data }, count } } })
+      await w.world.advance(30_000)
+    }
+    const move = async () => {
+      const { id } = (await cluster.call('START_TRANSFER', { kind: 'move', index: 0 })).transfer
+      await finish(async () => (await cluster.call('CONTINUE_TRANSFER', { id })).transfer)
+    }
+    const finish = async (step: () => Promise<{ phase: string; failure?: object }>) => {
+      await w.until(async () => (await step()).phase === 'ended')
+      assert.is((await step()).failure, undefined)
+    }
+    await scale(1)
+    const file = { saved: new Date(w.world.clock.now()).toISOString(), volumes: [{ folder }] }
+    const outcome = () =>
+      requireSameVolumes(client, 'db.tar', { service: 'db', index: 0 }, file).then(
+        () => 'replaced',
+        String,
+      )
+    assert.is(await outcome(), 'replaced')
+    await move()
+    assert.is(await outcome(), 'replaced')
+
+    await scale(0)
+    for (const [type, fields] of Object.entries(forget)) await cluster.call(type, fields)
+    for (const step of [() => scale(1), () => scale(0), () => scale(1), move]) {
+      await step()
+      assert.match(await outcome(), 'the cluster no longer has that data')
+    }
+    await finish(await cluster.beginLoad({ [folder]: ['row'] }))
+    assert.is(await outcome(), 'replaced')
     await w.stop()
   })
 

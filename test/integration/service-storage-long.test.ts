@@ -1,6 +1,6 @@
 /** The data of a service, while its agent leaves and returns under new ids. */
 import { execFileSync } from 'node:child_process'
-import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { GetAgents, GetHealth } from '../../protocol/operator/index.ts'
 import { clusterFor } from '../support/cluster.ts'
@@ -135,9 +135,11 @@ test('the data of a removed service is saved, backed up and restored', {
   const file = join(directory, 'kept.toml')
   writeFileSync(file, '[service.kept]\nstorage = "10MB"\ncount = 0\ncommand = "true"\n')
   await run('apply', '-f', file)
+  const save = ['service', 'save', 'kept', '--file', archive]
+  const { stderr } = await meseta(save, { MESETA_NATS_URL: cluster().natsUrl })
+  assert.match(stderr, /no longer has that data.*--force/s)
   assert.match(await run('backup', 'restore-data', backup, 'kept'), 'restored data:kept:0')
-  rmSync(archive)
-  await run('service', 'save', 'kept', '--file', archive)
+  await run(...save)
   assert.is(rowsIn(), 'saved')
 })
 

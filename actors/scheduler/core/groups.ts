@@ -121,6 +121,8 @@ export interface VolumeBinding extends LeftBehind {
   readonly volumes: Readonly<Record<string, number>>
   /** There may be data. Before that, any other agent will do. */
   used: boolean
+  /** When its data began on empty volumes. A move keeps this, and a restore deletes it. */
+  created_ms?: number
   /** The value of a removed service. Its group still prefers this host. */
   readonly same_host?: string
   /** The labels of a removed service that name its volumes. */

@@ -47,6 +47,14 @@ export function setBinding(
   saveHolder(state, holder, then)
 }
 
+/** Its volumes now have data that is older than they are. */
+export function noteRestored(state: DataState, holder: Holder): void {
+  const binding = bindingOf(state, holder)
+  if (binding?.created_ms === undefined) return
+  delete binding.created_ms
+  saveHolder(state, holder, () => {})
+}
+
 /** Lets it start on empty volumes. Calls `then` when that is written. */
 export function dropBinding(state: DataState, holder: Holder, then: () => void): void {
   const document = serviceWith(state, holder)?.document

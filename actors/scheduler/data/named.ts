@@ -67,7 +67,10 @@ export function bindNamed(
   const bind = ([name, binding]: (typeof bindings)[number], done: () => void) => {
     const storage = state.namedStorage.get(name)
     if (storage === undefined || storage.binding?.id === binding.id) done()
-    else saveNamed(state, Object.assign(storage, { binding }), done)
+    else {
+      storage.binding = { ...binding, created_ms: state.cx.now() }
+      saveNamed(state, storage, done)
+    }
   }
   afterEach(bindings, bind, then)
 }

@@ -16,7 +16,7 @@ import { invariant } from '../../../src/base/invariant.ts'
 import { conflict, notFound } from '../core/reasons.ts'
 import { saveWorkload, scheduleEvaluation } from '../core/state.ts'
 import { markDirty } from '../core/tables.ts'
-import { usersOf } from '../data/holders.ts'
+import { noteRestored, usersOf } from '../data/holders.ts'
 import {
   type OpenRestore,
   type Replaced,
@@ -199,6 +199,7 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
   // Provisional volumes have no value, even if this caller has taken them over from a dead caller.
   const hasNoValue = discard || (isLoad && open.swaps.every((swap) => isOnProvisional(state, swap)))
   if (isLoad) keepProvisional(state, restore, open)
+  for (const { holder } of open.swaps) noteRestored(state, holder)
   discardUseless(state, restore)
   if (hasNoValue) record.garbage.push(...snapshots)
   else if (snapshots.length > 0)

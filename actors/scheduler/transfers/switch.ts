@@ -1,10 +1,11 @@
 /** The last step of a transfer, which a new leader completes. */
 
 import { SwitchVolumes } from '../../../protocol/agent/volume-copies.ts'
+import { defined } from '../../../src/base/defined.ts'
 import type { VolumeBinding } from '../core/groups.ts'
 import { afterEach } from '../core/state.ts'
 import { idOf } from '../core/survey.ts'
-import { bindingOf, setBinding } from '../data/holders.ts'
+import { bindingOf, noteRestored, setBinding } from '../data/holders.ts'
 import type { DataState } from '../data/state.ts'
 import type { Data, Host } from '../data/subjects.ts'
 import { type Part, partsOf, type Transfer, type TransferRecord } from '../data/transfer.ts'
@@ -73,8 +74,10 @@ export function* switchInPlace(state: DataState, { record }: Transfer): Steps {
     const found = agents?.ok ? agentOf(agents.value, parts[0]?.target as VolumeBinding) : undefined
     if (found !== undefined) agent = idOf(found)
   }
-  for (const holder of parts)
+  for (const holder of parts) {
+    noteRestored(state, holder)
     yield* forgetFailures(state, { holder, binding: holder.target as VolumeBinding })
+  }
 }
 
 /**
@@ -91,8 +94,10 @@ export function* forgetFailures(state: DataState, data: Data): Steps {
 /** Gives each part its new volumes. */
 export function* bindTargets(state: DataState, { record }: Transfer): Steps {
   const parts = partsOf(record).filter(({ source, target }) => target && target.id !== source?.id)
-  const bind = (part: Part, done: () => void) =>
-    setBinding(state, part, part.target as VolumeBinding, done)
+  const bind = (part: Part, done: () => void) => {
+    const created_ms = record.kind === 'move' ? part.source?.created_ms : undefined
+    setBinding(state, part, { ...(part.target as VolumeBinding), ...defined({ created_ms }) }, done)
+  }
   // All in one turn, so that no evaluation sees the group on two hosts.
   yield* waitFor((resume) => afterEach(parts, bind, resume))
 }

@@ -7,10 +7,12 @@ import { qualifyName } from '../../../protocol/work/names.ts'
 import {
   isArchiveOf,
   isProjectFileOf,
+  needsCheck,
   originText,
   otherSource,
   ownerOf,
   requireReplaceable,
+  requireSameVolumes,
 } from '../../backup/saved-files.ts'
 import * as storage from '../../backup/storage/index.ts'
 import { titleOf } from '../../backup/storage/index.ts'
@@ -57,6 +59,11 @@ function saveCommand({ operands, help, find, takesProjects }: Subject) {
       if (project !== undefined) {
         const { role } = project
         requireReplaceable(path, options, `the project ${role}`, () => isProjectFileOf(path, role))
+        const earlier = needsCheck(path, options) ? storage.readProject(path) : undefined
+        for (const { name, index, source } of earlier?.parts ?? []) {
+          const subject = { service: `${role}/${name}`, index }
+          await requireSameVolumes(client, path, subject, storage.describeArchive(source))
+        }
         const { parts, omissions } = await partsOfProject(client, project)
         if (parts.length === 0)
           throw usage(`the project ${role} has no data in storage`, omissions.join('\n'))
@@ -76,6 +83,8 @@ function saveCommand({ operands, help, find, takesProjects }: Subject) {
       requireReplaceable(path, options, titleOf(instance), () =>
         isArchiveOf(path, subject, folders),
       )
+      if (needsCheck(path, options))
+        await requireSameVolumes(client, path, subject, storage.describeArchive(path))
       return withProgress(terminal, async (progress) => {
         const { transfer, bytes } = await storage.save({ ...instance, progress }, path)
         return [...summary(saved(titleOf(instance), bytes), transfer), ...omissions]

@@ -151,6 +151,7 @@ function bindingsOf(state: DataState, name: string): WorkHome[] | undefined {
         megabytes,
       ]),
     ),
+    ...defined({ created_ms: binding.created_ms }),
     ...(service === undefined && binding.labels && { labels: binding.labels }),
     ...(service === undefined &&
       obsoleteOf(state, { service: name, index: Number(index) }, binding.id)),
@@ -185,6 +186,7 @@ function describer(state: DataState): (storage: NamedStorage) => WorkStorage {
       volume: volumeId(binding, NAMED_FOLDER),
       agent_id: binding.agent_id,
       hostname: binding.host,
+      ...defined({ created_ms: binding.created_ms }),
     }
     return {
       name,

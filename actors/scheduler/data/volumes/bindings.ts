@@ -145,8 +145,9 @@ export function bindVolumes(
     volumes[folder] = megabytes
   }
   const { agent_id, hostname: host } = offer
+  const created_ms = used ? known.created_ms : undefined
   return {
-    binding: defined({ id, owner, agent_id: agent_id.value, host, volumes, used }),
+    binding: defined({ id, owner, agent_id: agent_id.value, host, volumes, used, created_ms }),
     resources,
     operations: [
       ...(reserved.length > 0 ? [operations.reserve(reserved)] : []),

@@ -164,7 +164,9 @@ export class Launcher {
       'an instance with data launches on its own volumes',
     )
     group.members.push(task)
-    if (placed.binding !== undefined) workload.bind?.(index, placed.binding)
+    const { binding } = placed
+    if (binding !== undefined)
+      workload.bind?.(index, binding.used ? binding : { ...binding, created_ms: this.#nowMs })
     trackTask(state, workload, task)
     const peersOf = this.#peers.getOrInsertComputed(group, () => group.newPeers?.())
     const variables = Object.assign(peersOf?.(task) ?? {}, peers)
