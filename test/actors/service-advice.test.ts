@@ -17,6 +17,7 @@ function clientOf(w: WorkWorld) {
   return {
     subjects: {},
     master: ({ name }) => send('master', { type: name }),
+    agent: (id, { name }, fields) => send(`agent.${id}`, { type: name, ...fields }),
     scheduler: { send: (call) => send('work', call) },
   }
 }
