@@ -30,6 +30,8 @@ test(
     await w.reaches('db', 'running')
     const places = async () => (await w.instances('web')).map((each) => [each.task_id, each.ports])
     const before = [await ids(), await storage(), await places()]
+    // Only the scheduler knew the age of this volume.
+    delete before[1][2].created_ms
 
     await restore(saved)
     await w.world.advance(60_000)
@@ -208,6 +210,8 @@ test('named storage is found again, also if it got its volume after the backup',
   await w.apply(mounting('late', 1))
   await w.reaches('late', 'running')
   const before = [await ids(), await storage()]
+  // Only the scheduler knew the age of this volume.
+  delete before[1].storage[1].location.created_ms
   await restore(saved)
   assert.equal([await ids(), await storage()], before)
   for (const name of ['early', 'late']) await restart(name)
