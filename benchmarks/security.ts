@@ -15,7 +15,7 @@ import {
   simulatedAgentsModule,
   startBenchCluster,
 } from './support/bench-cluster.ts'
-import { inWindows, median } from './support/statistics.ts'
+import { inWindows, median, percentile } from './support/statistics.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -32,6 +32,7 @@ const questions = quick ? 50 : 500
 interface Figures {
   readonly offersPerSecond: number
   readonly requestMicros: number
+  readonly requestMicrosP99: number
 }
 
 async function measure(bench: BenchCluster, secured: boolean): Promise<Figures> {
@@ -59,7 +60,7 @@ async function measure(bench: BenchCluster, secured: boolean): Promise<Figures> 
   })
   const offersPerSecond = median(await inWindows(windows, () => offered))
   await scheduler.teardown()
-  return { offersPerSecond, requestMicros: median(times) }
+  return { offersPerSecond, requestMicros: median(times), requestMicrosP99: percentile(times, 99) }
 }
 
 const measured: Record<'open' | 'secured', Figures[]> = { open: [], secured: [] }
@@ -81,7 +82,11 @@ const line = (what: string, figure: keyof Figures) => {
   ) as [number, number]
   return { what, open, secured, ratio: secured / open }
 }
-const lines = [line('offers/s', 'offersPerSecond'), line('µs a request', 'requestMicros')]
+const lines = [
+  line('offers/s', 'offersPerSecond'),
+  line('µs a request, median', 'requestMicros'),
+  line('µs a request, p99', 'requestMicrosP99'),
+]
 if (json) process.stdout.write(`${JSON.stringify({ benchmark: 'security', lines }, null, 2)}\n`)
 else {
   const table = new Table({
