@@ -1,6 +1,7 @@
 /** Finds out whether the work directory or the port of `meseta up` is in use, and by whom. */
+import { once } from 'node:events'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
+import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { CommandError } from '../../base/command-error.ts'
 import type { UpFile } from './up-file.ts'
@@ -34,26 +35,34 @@ const portsTried = 10
 /** A free loopback port for web pages: the first from `wanted` on, or any. 0: any. */
 export async function freePort(wanted: number): Promise<number> {
   for (let port = wanted; port < wanted + portsTried && wanted > 0 && port <= 65_535; port++) {
-    if (!refusedByBrowsers.has(port) && (await listenBriefly(port)) !== undefined) return port
+    if (!refusedByBrowsers.has(port) && (await isFree(port))) return port
   }
-  return (await listenBriefly(0)) ?? wanted
+  return reservePort()
 }
 
-/** The port, if it was free; undefined if it is in use. */
-function listenBriefly(port: number): Promise<number | undefined> {
+/**
+ * Another process listens on the port some seconds later. So this leaves a connection in TIME_WAIT
+ * there: for a minute, Linux then gives the port only to a listener that names it.
+ */
+async function reservePort(): Promise<number> {
+  await using server = createServer((socket) => socket.end()).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  await once(connect(port, '127.0.0.1').resume(), 'close')
+  return port
+}
+
+function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer()
-    server.once('error', () => resolve(undefined))
-    server.listen(port, '127.0.0.1', () => {
-      const { port: had } = server.address() as AddressInfo
-      server.close(() => resolve(had))
-    })
+    server.once('error', () => resolve(false))
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
   })
 }
 
 /** A sentence that names the listener on a port of this machine; undefined if the port is free. */
 export async function portTaken(port: number): Promise<string | undefined> {
-  if ((await listenBriefly(port)) !== undefined) return undefined
+  if (await isFree(port)) return undefined
   const holder = listenerOn(port)
   return `port ${port} is in use${holder === undefined ? '' : ` by ${holder}`}`
 }
