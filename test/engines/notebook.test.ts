@@ -9,6 +9,7 @@ const test = suite('notebooks and scripts')
 const cluster = new Cluster(test, { agents: 2, cpus: 2, secure: true, firstPort: 31_000 })
 const client = program('notebook')
 const folder = '/srv/shared/lab'
+const serviceName = 'spark-connect.lab.meseta.internal'
 const token = 'f3a1c07be2d94856'
 
 /** Ann's machine. It has her login and the client for Python, and is no part of the cluster. */
@@ -30,13 +31,16 @@ try:
 except Exception as error:
     print("refused:", error)`
 
-/** Runs the query in a job, which reaches the service by its name. Resolves with its output. */
-async function queryInJob(job: string, secret?: string): Promise<string> {
-  const address = remote('spark-connect.lab.meseta.internal', secret)
+// Spark's client would try again for many minutes.
+const knock = `import errno, socket
+print(errno.errorcode.get(socket.socket().connect_ex(("${serviceName}", 15002))))`
+
+/** Resolves with the job's output. */
+async function pythonInJob(job: string, code: string, address = ''): Promise<string> {
   await cluster.server.run([
     ...['meseta', 'job', 'run', '--wait', '--mem', '512', '--retries', '0'],
     ...['-e', `SPARK_REMOTE=${address}`, job, '--'],
-    ...['sh', '-c', `echo "$0" | ${client}/bin/python -`, query],
+    ...['sh', '-c', `echo "$0" | ${client}/bin/python -`, code],
   ])
   return cluster.meseta(`job logs ${job}`)
 }
@@ -86,11 +90,16 @@ cluster.test("a notebook's kernel does so too, on an executor of the team", asyn
   assert.match(await laptop.run('meseta task ls --all -o name'), runner.split(' ')[1]!)
 })
 
-cluster.test('a job reaches it by name with the token, and another team gets nothing', async () => {
+cluster.test('a job of the team reaches it by name, with the token', async () => {
+  assert.match(await pythonInJob('lab/query', query, remote(serviceName, token)), 'answer: 2')
+})
+
+cluster.test('another team cannot connect by name, and needs the token at the proxy', async () => {
   await cluster.meseta('team add shop')
-  assert.match(await queryInJob('lab/query', token), 'answer: 2')
-  assert.match(await queryInJob('shop/without'), /refused: .*UNAUTHENTICATED/s)
-  assert.match(await queryInJob('shop/guess', 'wrong'), /refused: .*UNAUTHENTICATED/s)
+  assert.match(await pythonInJob('shop/name', knock), 'ECONNREFUSED')
+  const refusal = /refused: .*UNAUTHENTICATED/s
+  assert.match(await pythonInJob('shop/without', query, remote(proxy.name)), refusal)
+  assert.match(await pythonInJob('shop/guess', query, remote(proxy.name, 'wrong')), refusal)
 })
 
 cluster.test('a saved table outlives a restart of the server', async () => {
