@@ -96,7 +96,7 @@ cluster.test('a job of the team reaches it by name, with the token', async () =>
 
 cluster.test('another team cannot connect by name, and needs the token at the proxy', async () => {
   await cluster.meseta('team add shop')
-  assert.match(await pythonInJob('shop/name', knock), 'ECONNREFUSED')
+  assert.is(await pythonInJob('shop/name', knock), 'ECONNREFUSED\n')
   const refusal = /refused: .*UNAUTHENTICATED/s
   assert.match(await pythonInJob('shop/without', query, remote(proxy.name)), refusal)
   assert.match(await pythonInJob('shop/guess', query, remote(proxy.name, 'wrong')), refusal)
