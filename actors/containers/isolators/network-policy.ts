@@ -64,9 +64,6 @@ export const networkPolicy: Isolator<PolicyConfig> = {
     await disk.makeDirectory(namesFiles(directory).users)
     await disk.removeTree(files.user)
     await disk.symlink(run.control + recordSuffixes.pid, files.user)
-    // The table of names already says as much.
-    const own = containerConfig.confinement?.team
-    if (!isReceiver && uid === own?.user.uid && role === own?.name) return {}
 
     const task: LocalTask = { bootId: await host.bootId(), role, team, policy, uid, attachments }
     await disk.makeDirectory(namesFiles(directory).tasks)
