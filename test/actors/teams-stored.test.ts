@@ -83,6 +83,32 @@ test('a member is limited to her team at once, and can do nothing when she has l
   await w.stop()
 })
 
+test("work that follows a new team at once gets the team's user", async () => {
+  const { w, work, master, apply } = await cluster()
+  const document = { command: 'sleep infinity' }
+  // The scheduler has just read the rules.
+  await apply(undefined, { service: { 'eng/db': document } })
+  await master(undefined, 'ADD_TEAM', { name: 'shop', settings: {} })
+  await apply(undefined, { service: { 'shop/db': document } })
+  await master(undefined, 'ADD_TEAM', { name: 'lab', settings: {} })
+  await work(undefined, 'SUBMIT_RUN', { name: 'lab/sum', document })
+  const { get_service } = await work(undefined, 'GET_SERVICE', { name: 'shop/db' })
+  const { get_job } = await work(undefined, 'GET_JOB', { name: 'lab/sum' })
+  assert.equal([get_service.document.user, get_job.document.user], ['team-shop', 'team-lab'])
+  await w.stop()
+})
+
+test('a scheduler that cannot know the teams stores no document in a role', async () => {
+  const { w, apply } = await cluster()
+  await w.crash('m')
+  await w.crash('s1')
+  await w.boot('s1')
+  await w.until(async () => w.leaders().length === 1)
+  assert.match(await apply(undefined, { service: { 'shop/db': db } }), /master/)
+  assert.is(await apply(undefined, { service: { db } }), undefined)
+  await w.stop()
+})
+
 test('a member who leaves her default team gets another only from an admin', async () => {
   const { w, admin, work, master, newLeader } = await cluster()
   for (const team of ['shop', 'lab', 'qa']) {

@@ -164,21 +164,25 @@ function answerOperator(state: ApiState, request: Incoming): void {
 
 function checkWithRules(state: ApiState, request: Request): void {
   const { value, respond, call, principal } = request
+  const application = asApplication(call)
+  const lease = call.type === 'LEASE_LOGIN' ? call.lease_login : undefined
+  // A team's documents and frameworks keep the user that they get now, and the team may be new.
+  const choosesUser =
+    hasTeamDocuments(state, application) || (lease?.framework !== undefined && !lease.renew)
   // Admins and nodes could launch anything without the scheduler, so they need not wait for rules.
   if (
     principal === undefined &&
-    // The tasks of a team's framework get the team's user.
-    call.type !== 'LEASE_LOGIN' &&
+    !choosesUser &&
+    lease === undefined &&
     // A backup or a restore must know who has left a team.
     !(call.type === 'START_TRANSFER' && call.start_transfer.unattended) &&
     call.type !== 'START_RESTORE' &&
-    !hasTeamDocuments(state, asApplication(call)) &&
-    !mayMeetTeams(state.services, asApplication(call))
+    !mayMeetTeams(state.services, application)
   )
     return void checkAndDispatch(state, request, state.rules.known)
-  state.rules.read((acls) => {
+  state.rules[choosesUser ? 'readCurrent' : 'read']((acls) => {
     if (acls.ok) checkAndDispatch(state, request, acls.value)
-    else if (principal === undefined) checkAndDispatch(state, request, undefined)
+    else if (principal === undefined && !choosesUser) checkAndDispatch(state, request, undefined)
     else audited(call, personOf(principal, value), respond, state.audit)(acls)
   })
 }

@@ -17,16 +17,17 @@ type Reader = (acls: Result<Acls, Failure>) => void
 
 /** How long callers may wait for a master. Their own clients give up after a few seconds. */
 export const aclsTimeoutMs = 2000
-/** How long a change may take to apply. */
+/** How long a change may take to apply, except for `readCurrent`. */
 const keptMs = 500
 
 export class MasterAcls {
   readonly #ask: (then: (answer: Answer) => void) => void
   readonly #nowMs: () => number
   readonly #own: AclDocument | undefined
-  readonly #waiting: Reader[] = []
+  /** `isTooLate`: it came after the open request was sent, and needs a later answer. */
+  #waiting: Array<{ readonly reader: Reader; readonly isTooLate: boolean }> = []
   #known: { readonly text: string; readonly acls: Acls } | undefined
-  #askedMs = Number.NEGATIVE_INFINITY
+  #last = { atMs: Number.NEGATIVE_INFINITY, ok: false }
 
   /**
    * @param ask sends GET_ACLS
@@ -50,15 +51,35 @@ export class MasterAcls {
 
   /** Calls readers in the order in which they came, now or later. */
   read(reader: Reader): void {
+    this.#read(reader, false)
+  }
+
+  /** Like `read`, but with every change that the master has confirmed so far. For decisions that are stored. */
+  readCurrent(reader: Reader): void {
+    this.#read(reader, true)
+  }
+
+  #read(reader: Reader, isCurrent: boolean): void {
     const { known } = this
-    if (known !== undefined && this.#nowMs() - this.#askedMs < keptMs) reader(ok(known))
-    else if (this.#waiting.push(reader) === 1) this.#ask((answer) => this.#answered(answer))
+    const isKept = this.#nowMs() - this.#last.atMs < keptMs && !(isCurrent && this.#last.ok)
+    if (this.#waiting.length > 0) this.#waiting.push({ reader, isTooLate: isCurrent })
+    else if (known !== undefined && isKept) reader(ok(known))
+    else this.#askFor([reader])
+  }
+
+  #askFor(readers: readonly Reader[]): void {
+    this.#waiting = readers.map((reader) => ({ reader, isTooLate: false }))
+    if (readers.length > 0) this.#ask((answer) => this.#answered(answer))
   }
 
   #answered(answer: Answer): void {
-    this.#askedMs = this.#nowMs()
+    this.#last = { atMs: this.#nowMs(), ok: answer.ok }
     const acls = this.#aclsIn(answer)
-    for (const reader of this.#waiting.splice(0)) reader(acls)
+    // Nobody waits twice for a master that does not answer.
+    const late = answer.ok ? this.#waiting.findIndex(({ isTooLate }) => isTooLate) : -1
+    const readers = this.#waiting.map(({ reader }) => reader)
+    this.#askFor(late < 0 ? [] : readers.splice(late))
+    for (const reader of readers) reader(acls)
   }
 
   #aclsIn(answer: Answer): Result<Acls, Failure> {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import type { Failure } from '../../../protocol/errors.ts'
+import { type Failure, fail } from '../../../protocol/errors.ts'
 import { ok, type Result } from '../../../protocol/result.ts'
 import type { Action } from '../../../src/security/acl/actions.ts'
 import {
@@ -108,6 +108,37 @@ test('the ACLs of a master of the next release can be used', () => {
   assert.equal(readFrom(ok({ get_acls: { acls: newer, policy } })), [
     ok(aclsOf({ permissive: false })),
   ])
+})
+
+test('a current reader gets an answer that was asked for after it came, and none overtakes it', () => {
+  const open: Array<(answer: object) => void> = []
+  const master = new MasterAcls(
+    (then) => open.push(then as never),
+    () => 0,
+  )
+  const answer = (permissive: boolean) => {
+    const policy = { ...noPolicy, acls: { document: { permissive } } }
+    open.shift()?.(ok({ get_acls: { policy } }))
+  }
+  const seen: unknown[] = []
+  const reader = (name: string) => (acls) => seen.push([name, acls.value])
+  master.read(reader('first'))
+  master.readCurrent(reader('current'))
+  master.read(reader('next'))
+  answer(true)
+  answer(false)
+  master.readCurrent(reader('while no master leads'))
+  master.readCurrent(reader('without a second wait'))
+  open.shift()?.(fail('NO_LEADER', { cluster: 'meseta' }))
+  const [before, after] = [true, false].map((permissive) => aclsOf({ permissive }))
+  assert.equal(seen, [
+    ['first', before],
+    ['current', after],
+    ['next', after],
+    ['while no master leads', after],
+    ['without a second wait', after],
+  ])
+  assert.equal(open, [])
 })
 
 const page = (path: string) =>
