@@ -40,7 +40,7 @@ const status = clusterCommand({
   name: 'status',
   summary: 'Show the status, positions and lease of each replica.',
   about:
-    'A replica that is not VOTING takes part in no decision: RECOVERING ones catch up first, RETURNING ones wait\n' +
+    'A replica that is not VOTING takes part in no decision: RECOVERING ones catch up first, RETURNING ones wait ' +
     'for the others, EMPTY ones for a quorum of voters or, in a new log, for all replicas.',
   examples: [
     ['meseta log status', 'the log of the masters'],
