@@ -3,8 +3,9 @@
  * keeps the host's resolver (src/names) running, which does the rest. It passes on what the resolver
  * has refused. Supervised by the agent's node.
  */
+import { isDeepStrictEqual } from 'node:util'
 import type { NameTable } from '../../protocol/network/names.ts'
-import { RESOLVER_FORMAT } from '../../src/names/index.ts'
+import { RESOLVER_FORMAT, teamsIn } from '../../src/names/index.ts'
 import {
   type ChildSpec,
   type Context,
@@ -44,6 +45,8 @@ interface State extends Args {
   readonly reports: PolicyReports
   /** The first addresses of the hosts whose others the table has. */
   listedHosts: ReadonlySet<string>
+  /** Of the newest table. Its revision is empty after a gap. */
+  stored?: { readonly revision: string; readonly teams: HostNames['loadedTeams'] }
 }
 
 const behaviour = table<State, [], Args>({
@@ -103,6 +106,8 @@ function work(state: State, cx: Context): void {
   if (newest !== undefined) {
     state.firewall?.admit(newest.entries.flatMap(({ host }) => host ?? []))
     state.listedHosts = new Set(newest.entries.flatMap((each) => each.host_addresses?.[0] ?? []))
+    state.stored = { revision: newest.revision, teams: teamsIn(newest) }
+    if (!isDeepStrictEqual(state.stored.teams, names.loadedTeams)) names.loadedTeams = undefined
   }
   names.isActive ||= newest !== undefined && newest.entries.length > 0
   cx.job(
@@ -116,6 +121,8 @@ function work(state: State, cx: Context): void {
       const problem = outcome.ok ? status?.problem : outcome.error.message
       logProblem(state, problem, status?.policy?.problem, cx)
       if (status?.policy !== undefined) state.reports.send(status.policy, state.listedHosts, cx)
+      if (state.stored?.revision && state.stored.revision === status?.policy?.revision)
+        names.loadedTeams = state.stored.teams
       if (state.isStopping || state.unstored !== undefined) return work(state, cx)
       if (!outcome.ok) state.unstored = unstored
       names.isActive = hasTable || state.isExpected

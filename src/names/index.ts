@@ -30,3 +30,4 @@ export function resolverCommand(job: ResolverJob, waitMs: number) {
     cwd: loader.length > 0 ? process.cwd() : '/',
   }
 }
+export { teamsIn } from './policy/peers.ts'

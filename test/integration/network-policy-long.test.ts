@@ -366,15 +366,45 @@ onHosts('reachable_from changes without a restart', slow, async () => {
   assert.equal(await findTask('lab/bridged'), taskOf('lab/bridged'))
 })
 
-onHosts('a task starts only when its host has its rules', slow, async () => {
+async function whileResolverIsStopped(action: () => Promise<void>): Promise<void> {
   const resolver = "$(pgrep -f '[n]ames/main')"
   await h1.run(`kill -STOP ${resolver}`)
-  await apply({ 'lab/late': ['h1', { ports: { tcp: 31_999 } }] })
-  await soon('it to wait', () => h1.run('find /var/lib/meseta -name "*.pending"'))
-  assert.is((await h1.try("pgrep -f '^python3 .*task:lab/late$'")).code, 1)
-  await h1.run(`kill -CONT ${resolver}`)
+  await action().finally(() => h1.run(`kill -CONT ${resolver}`))
+}
+
+const waitingTasks = () => h1.run('find /var/lib/meseta -name "*.pending"')
+
+async function expectToWait(name: string, fields: object): Promise<void> {
+  await apply({ [name]: ['h1', fields] })
+  await soon('it to wait', waitingTasks)
+  assert.is((await h1.try(`pgrep -f '^python3 .*task:${name}$'`)).code, 1)
+}
+
+async function expectRefusalInNewTask(name: string): Promise<void> {
+  tasks.set(name, await soon(name, () => findTask(name, h1)))
+  assert.is(await inTask(name, "python3 /srv/client.py 'tcp 127.0.0.1 31999'"), 'refused\n')
+}
+
+onHosts('a task starts only when its host has its rules', slow, async () => {
+  await whileResolverIsStopped(() => expectToWait('lab/late', { ports: { tcp: 31_999 } }))
   await becomes('lab', 'open', 'tcp 127.0.0.1 31999')
   await expect('shop', 'refused', 'tcp 127.0.0.1 31999')
+})
+
+onHosts('a task without ports need not wait if the host has the rules of its team', slow, () =>
+  whileResolverIsStopped(async () => {
+    await apply({ 'shop/quick': ['h1', {}] })
+    await expectRefusalInNewTask('shop/quick')
+    assert.is(await waitingTasks(), '')
+  }),
+)
+
+onHosts("a new team's first task waits, although it has no ports", slow, async () => {
+  await whileResolverIsStopped(async () => {
+    await h1.run('meseta team add fresh')
+    await expectToWait('fresh/first', {})
+  })
+  await expectRefusalInNewTask('fresh/first')
 })
 
 onHosts('on a host that cannot load its rules, tasks start and doctor says so', slow, async () => {

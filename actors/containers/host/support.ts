@@ -42,6 +42,11 @@ interface HostNames {
   readonly directory: string
   /** Whether the cluster has names. The actor in `actors/names` keeps it up to date. */
   isActive: boolean
+  /**
+   * The id of each team's user, as in the rules that the resolver has loaded. Empty while no service
+   * has closed ports. Undefined until the resolver has confirmed the newest list.
+   */
+  loadedTeams?: ReadonlyMap<string, number | undefined> | undefined
 }
 
 /** See ../firewall/. */

@@ -64,6 +64,7 @@ export const networkPolicy: Isolator<PolicyConfig> = {
     await disk.makeDirectory(namesFiles(directory).users)
     await disk.removeTree(files.user)
     await disk.symlink(run.control + recordSuffixes.pid, files.user)
+    if (!isReceiver && hasRulesAlready(role, uid, context)) return {}
 
     const task: LocalTask = { bootId: await host.bootId(), role, team, policy, uid, attachments }
     await disk.makeDirectory(namesFiles(directory).tasks)
@@ -76,6 +77,18 @@ export const networkPolicy: Isolator<PolicyConfig> = {
   async destroy({ directory }, run, { disk }) {
     await Promise.all(Object.values(filesOf(directory, run)).map((path) => disk.removeTree(path)))
   },
+}
+
+/** Waiting would cost the short tasks of a team a third of their rate. */
+function hasRulesAlready(
+  role: string,
+  uid: number | undefined,
+  { containerConfig, support }: IsolatorContext,
+): boolean {
+  const own = containerConfig.confinement?.team
+  const loaded = support.names?.loadedTeams
+  if (loaded === undefined || role !== own?.name || uid !== own.user.uid) return false
+  return loaded.size === 0 || loaded.get(role) === uid
 }
 
 function filesOf(directory: string, run: ContainerPaths) {

@@ -124,6 +124,15 @@ export function peersOf(table: NameTable, host: Host): Peers {
   return { users, containers: [...containers.values()], receivers: receivers.all, listedAddress }
 }
 
+/** Each with the id of its own user. */
+export function teamsIn({ entries }: NameTable): Map<string, number | undefined> {
+  return new Map(entries.filter(isTeam).map(({ team = '', uid }) => [team, uid]))
+}
+
+function isTeam({ service }: NameEntry): boolean {
+  return service.startsWith('@team ')
+}
+
 function addressesOf({ attachments }: LocalTask): string[] {
   return attachments.flatMap(({ addresses }) => addresses)
 }
@@ -156,31 +165,28 @@ function usersOf(cluster: Cluster, tasks: readonly LocalTask[]): Map<number, Pee
 
 /** What the table of names says about teams, services and hosts. */
 class Cluster {
-  /** With the id of its own user. */
-  readonly teams = new Map<string, number | undefined>()
+  readonly teams: ReadonlyMap<string, number | undefined>
   readonly #defaultRole: string
   readonly #isLocal: Host['isLocal']
   readonly #services = new Map<string, NameEntry>()
   readonly #peers = new Map<string, Peer>()
   readonly #hosts = new Map<string, readonly string[]>()
 
-  constructor(
-    { entries, default_roles: [defaultRole = '*'] }: NameTable,
-    isLocal: Host['isLocal'],
-  ) {
+  constructor(table: NameTable, isLocal: Host['isLocal']) {
+    const { entries, default_roles: roles } = table
+    this.teams = teamsIn(table)
     this.#isLocal = isLocal
-    this.#defaultRole = defaultRole
+    this.#defaultRole = roles[0] ?? '*'
     // Services with equal policies share one object, so that each sender is judged once for all.
     const distinct = new Map<string, Peer>()
     for (const entry of entries) {
-      const { service, index, team, uid, policy, host_addresses: addresses } = entry
+      const { service, index, team, policy, host_addresses: addresses } = entry
       if (addresses?.[0] !== undefined)
         this.#hosts.set(
           addresses[0],
           canonical(addresses).filter((each) => !isLocal(each)),
         )
-      else if (service.startsWith('@team ') && team !== undefined) this.teams.set(team, uid)
-      else if (index === undefined) this.#services.set(service, entry)
+      else if (index === undefined && !isTeam(entry)) this.#services.set(service, entry)
       if (policy === undefined) continue
       const peer: Peer = { ...policy, role: this.roleOf(service), team }
       const key = JSON.stringify(peer)
