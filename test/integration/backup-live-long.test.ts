@@ -156,6 +156,12 @@ test('--stale saves the last replica of a state', slow, async () => {
   await run(`apply -f ${directory}/trio.json`)
   await allRun()
   await run('store set greeting last --service trio')
+  // A write is confirmed by any two replicas, and the one that will be left may learn it later.
+  await soon('trio-0 to learn the write', async () => {
+    const all = await json('log status --log state-log')
+    const [left, ...others] = [0, 1, 2].map((at) => all.find(({ node }) => node === `trio-${at}`))
+    return others.every(({ end }) => end <= left.learned)
+  })
   await run('service scale trio 0')
   for (const index of [1, 2]) await soon('a loss', () => run(`service wipe trio ${index} --yes`))
   await run('service scale trio 3')
@@ -166,7 +172,7 @@ test('--stale saves the last replica of a state', slow, async () => {
   const copies = [`${save} --stale`, `store save ${file}.state --service trio --stale`]
   const [said, saidOfFile] = await Promise.all(copies.map(run))
   assert.match(said, /from trio-0 alone. That copy may lack the last changes/)
-  assert.match(saidOfFile, 'saved 1 variable')
+  assert.is(/^saved \d+ \w+/.exec(saidOfFile)?.[0], 'saved 1 variable')
   const mistaken = await attempt(`store restore ${file}.state --service shop --force`)
   assert.match(mistaken.stderr, /saved from trio on 2.*not from shop.*--other-source/s)
   for (const line of [`store save ${file}.state --service shop`, `registry save ${file}.state`])
