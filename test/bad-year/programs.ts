@@ -1,6 +1,7 @@
 /** One of each kind of Meseta's own clients. They run while the network is cut, and none is ever restarted. */
 import { createInterface } from 'node:readline'
 import type { Host, Started } from '../support/hosts/host.ts'
+import { until } from '../support/wait.ts'
 import { longestGap } from './audit.ts'
 import type { Cluster } from './cluster.ts'
 import type { People } from './people.ts'
@@ -65,6 +66,9 @@ export class Programs {
     await Promise.all(this.#started.map(({ ended }) => ended))
     await this.#people.meseta('ann', 'framework teardown probe --yes')
     await this.#people.meseta('ann', 'service rm till --yes')
+    // Backups include the data of a removed service, and would fail once one of its hosts is lost.
+    const wipe = () => this.#cluster.meseta('service wipe shop/till --yes')
+    await until(() => wipe().then(() => true), { what: 'the wipe', timeoutMs: 120_000 })
   }
 
   /** Returns a function that throws until each has had a success since this call. */
