@@ -66,8 +66,8 @@ test('an instance without data has nothing to set aside', async () => {
   await cluster.w.stop()
 })
 
-test('on another host, it leaves the former volume to be adopted', async () => {
-  const cluster = await started()
+/** Resolves with a function that goes back to the former volume. */
+async function loadOnOtherHost(cluster: RestoringCluster): Promise<() => Promise<void>> {
   const [{ hostname }] = await cluster.w.instances('db')
   const { agents } = (await cluster.w.request('meseta.master.call', { type: 'GET_AGENTS' }))
     .get_agents
@@ -77,11 +77,37 @@ test('on another host, it leaves the former volume to be adopted', async () => {
   assert.equal(await cluster.contents(), { '0/data': ['saved'] })
   await cluster.settle()
   const [, volume] = /adopt db 0 --volume (\S+)"/.exec(notes[0]) ?? []
-  const { id } = (await cluster.call('START_TRANSFER', { kind: 'adopt', index: 0, volume }))
-    .transfer
-  await cluster.w.until(
-    async () => (await cluster.call('CONTINUE_TRANSFER', { id })).transfer.phase === 'ended',
-  )
+  return async () => {
+    const { id } = (await cluster.call('START_TRANSFER', { kind: 'adopt', index: 0, volume }))
+      .transfer
+    await cluster.w.until(
+      async () => (await cluster.call('CONTINUE_TRANSFER', { id })).transfer.phase === 'ended',
+    )
+  }
+}
+
+test('on another host, it leaves the former volume to be adopted', async () => {
+  const cluster = await started()
+  const adopt = await loadOnOtherHost(cluster)
+  await adopt()
+  assert.equal(await cluster.contents(), { '0/data': ['old'] })
+  await cluster.w.stop()
+})
+
+test('an adopted volume still has its replaced data, whatever has happened meanwhile', async () => {
+  const cluster = await started()
+  await cluster.load({ data: ['first'] })
+  const adopt = await loadOnOtherHost(cluster)
+  await cluster.w.crash('s1')
+  await cluster.w.boot('s1')
+  await cluster.w.world.advance(150_000)
+  for (let round = 0; round < 4; round++) await cluster.load(saved)
+  assert.is((await cluster.w.service('db')).replaced.length, 3)
+  await cluster.call('DISCARD_REPLACED_DATA')
+  await cluster.settle()
+  await adopt()
+  await cluster.settle()
+  await undo(cluster, 1)
   assert.equal(await cluster.contents(), { '0/data': ['old'] })
   await cluster.w.stop()
 })

@@ -23,6 +23,11 @@ export function isCurrent(state: DataState, { holder, binding }: Data): boolean 
   return bindingOf(state, holder)?.id === binding.id
 }
 
+/** Its holders have other volumes now. It comes back with the former ones, if they are adopted. */
+export function isOnFormerVolumes(state: DataState, { snapshots }: Replaced): boolean {
+  return snapshots.length > 0 && !snapshots.some((each) => isCurrent(state, each))
+}
+
 /** Undefined unless it has provisional volumes, or waits for them. */
 export function lostDataOf({ restores }: DataState, holder: Holder): LostData | undefined {
   return [...restores.values()]

@@ -32,6 +32,7 @@ import {
   describeReplaced,
   hasSwitched,
   isCurrent,
+  isOnFormerVolumes,
   isProvisional,
   lostDataOf,
   usableSnapshots,
@@ -138,9 +139,10 @@ function refusalOfUndo(
 export function discardUseless(state: DataState, restore: Restore): void {
   const { replaced, lost = [] } = restore.record
   const mayReturn = ({ binding }: Snapshot) => lost.some((each) => each.binding.id === binding.id)
-  for (const data of replaced)
-    if (describeReplaced(state, data).length === 0 && !data.snapshots.some(mayReturn))
-      discardReplaced(restore, data)
+  for (const data of replaced) {
+    if (isOnFormerVolumes(state, data) || data.snapshots.some(mayReturn)) continue
+    if (describeReplaced(state, data).length === 0) discardReplaced(restore, data)
+  }
 }
 
 /** The swap that gives volumes the new contents of a restore, and keeps their present contents. */
@@ -223,13 +225,13 @@ export function commit(state: DataState, restore: Restore, discard: boolean): vo
 }
 
 /**
- * The earlier sets that may go. The limit counts for each holder, because instances can be restored
- * one by one.
+ * The earlier sets that may go. The limit counts for the volumes of each holder, because instances
+ * can be restored one by one.
  */
 function surplusOf(all: readonly Replaced[]): Replaced[] {
-  const holders = all.flatMap(({ snapshots }) => snapshots.map(({ holder }) => holder))
-  const hasTooMany = ({ holder }: Snapshot) =>
-    holders.filter((each) => isSameHolder(each, holder)).length > replacedDataMax
+  const ids = all.flatMap(({ snapshots }) => snapshots.map(({ binding }) => binding.id))
+  const hasTooMany = ({ binding }: Snapshot) =>
+    ids.filter((id) => id === binding.id).length > replacedDataMax
   return all.slice(0, -1).filter(({ snapshots }) => snapshots.every(hasTooMany))
 }
 

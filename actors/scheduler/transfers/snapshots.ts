@@ -20,6 +20,7 @@ import { idOf } from '../core/survey.ts'
 import { bindingOf, tasksOfHolders } from '../data/holders.ts'
 import {
   type OpenRestore,
+  type Replaced,
   type Restore,
   type RestoreRecord,
   restoreFrom,
@@ -27,10 +28,16 @@ import {
   type Snapshot,
   type Swap,
 } from '../data/restore.ts'
-import { describeReplaced, hasSwitched, isCurrent, lostDataOf } from '../data/restores.ts'
+import {
+  describeReplaced,
+  hasSwitched,
+  isCurrent,
+  isOnFormerVolumes,
+  lostDataOf,
+} from '../data/restores.ts'
 import { addRestore, type DataState, removeRestore } from '../data/state.ts'
 import { type Data, type Holder, isSameHolder } from '../data/subjects.ts'
-import { agentOf, presentOn, volumeIds } from '../data/volumes/on-agents.ts'
+import { agentOf, presentOn, volumeIds, volumesOn } from '../data/volumes/on-agents.ts'
 import { serviceWorkloads } from '../services/workload.ts'
 import { followProvisional, resumeProvisional } from './provisional.ts'
 import {
@@ -138,11 +145,27 @@ function* run(state: DataState, restore: Restore): Steps {
     dueMs = cx.monotonic() + Math.min(mostMs, (cx.monotonic() - sinceMs) / 10)
   }
   restore.isActive = false
-  cx.after(`forget ${restorePrefix}${record.name}`, KEEP_MS, () => {
-    if (restore.isActive || record.lost?.length || record.abandoned?.length) return
-    if (record.replaced.some((data) => describeReplaced(state, data)[0])) return
+  cx.after(`forget ${restorePrefix}${record.name}`, KEEP_MS, () => runSteps(forget(state, restore)))
+}
+
+/** Forgets the replaced data whose volumes are deleted, and the whole record if nothing else is left. */
+function* forget(state: DataState, restore: Restore): Steps {
+  const { record } = restore
+  const isFormer = (data: Replaced) => isOnFormerVolumes(state, data)
+  const agents = record.replaced.some(isFormer) ? yield* listAgents(state) : undefined
+  if (restore.isActive || state.restores.get(record.name) !== restore) return
+  const isDeleted = ({ binding }: Snapshot) => {
+    const agent = agents?.ok ? agentOf(agents.value, binding) : undefined
+    return agent !== undefined && volumesOn(agent, binding).size === 0
+  }
+  const count = record.replaced.length
+  record.replaced = record.replaced.filter(
+    (data) => !(isFormer(data) && data.snapshots.every(isDeleted)),
+  )
+  const mayReturn = (data: Replaced) => isFormer(data) || describeReplaced(state, data).length > 0
+  if (!record.lost?.length && !record.abandoned?.length && !record.replaced.some(mayReturn))
     removeRestore(state, record.name)
-  })
+  else if (record.replaced.length < count) yield* save(state, restore)
 }
 
 function save(state: DataState, restore: Restore, changed: readonly Data[] = []): Steps {

@@ -4,7 +4,7 @@ import type { ContinueRestore } from '../../../../protocol/work/index.ts'
 import { conflict, invalid, notFound } from '../../core/reasons.ts'
 import type { OpenRestore, Restore } from '../../data/restore.ts'
 import { restoreNameOf, restorePrefix } from '../../data/restore.ts'
-import { describeReplaced } from '../../data/restores.ts'
+import { describeReplaced, isOnFormerVolumes } from '../../data/restores.ts'
 import type { DataState } from '../../data/state.ts'
 import { revertProvisional, startProvisional } from '../../transfers/provisional.ts'
 import {
@@ -68,7 +68,9 @@ export const restoreCalls: Handlers<DataState, Types> = {
     const { open, reverts, replaced } = restore.record
     if (open?.source === 'replaced' || (reverts.length > 0 && !restore.isWaiting))
       return answer.refused(conflict(`a restore of ${name} is under way`))
-    const meant = replaced.filter((data) => data.number === (call.number ?? data.number))
+    const meant = replaced.filter(
+      (data) => data.number === (call.number ?? data.number) && !isOnFormerVolumes(state, data),
+    )
     for (const data of meant) discardReplaced(restore, data)
     saveRestore(state, restore, [], () =>
       done(meant.flatMap((data) => describeReplaced(state, data))),
