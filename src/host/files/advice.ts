@@ -53,7 +53,7 @@ export function withAdviceOnServers(
   if (retirement) return retiredError(retirement)
   if (!isUsual || code === 'DENIED') return error
   if (code === 'NO_SCHEDULER')
-    return new CommandError(code, message, `${ofRestore} ${ofLeaders}`, { cause, details })
+    return new CommandError(code, message, `${ofLeaders}\n${ofRestore}`, { cause, details })
   const next = code === 'CONNECTION_FAILED' ? ofBrokers : ofLeaders
   return new CommandError(code, message, next, { cause, details })
 }
