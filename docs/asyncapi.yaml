@@ -17988,6 +17988,10 @@ components:
                 type: "string"
               outdated:
                 type: "boolean"
+        data_of:
+          type: "array"
+          items:
+            type: "string"
         locked:
           type: "boolean"
     Work.Service:

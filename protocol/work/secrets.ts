@@ -34,6 +34,8 @@ const secretState = Type.Object({
   set: Double,
   author: Type.Optional(Type.String()),
   used_by: Type.Array(secretUser),
+  /** The services whose data may depend on it, even if they no longer use the secret or the data. */
+  data_of: Type.Optional(Type.Array(Type.String())),
   /** The leading scheduler lacks the key to its value. */
   locked: Type.Optional(Type.Boolean()),
 })

@@ -10,11 +10,8 @@ import {
 } from '../../protocol/work/secrets.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
-import type { ServiceDocument } from '../workloads/spec.ts'
-import { usesStorage } from '../workloads/storage.ts'
-import { secretOf, secretsIn } from '../workloads/uses.ts'
 import { localAuthor } from './applying.ts'
-import { callScheduler, describeService, inAllRoles, unlessMissing } from './client.ts'
+import { callScheduler, inAllRoles } from './client.ts'
 import { readNamedStorage } from './storage.ts'
 
 export type SecretChange = Reply<typeof SetSecret>['set_secret']
@@ -41,7 +38,7 @@ export async function setSecret(
 
 /**
  * Stored data may be unusable without the present value, which nobody can read back.
- * @throws CommandError CONFLICT if a service with storage uses the secret, or a removed one has left data
+ * @throws CommandError CONFLICT if a service has had the secret together with data that still exists
  */
 export async function refuseChangeOverData(
   client: ClusterClient,
@@ -50,19 +47,7 @@ export async function refuseChangeOverData(
 ): Promise<void> {
   const { name, change } = await setSecret(client, given, value, { plan: true })
   if (change !== 'change') return
-  const everywhere = inAllRoles(client)
-  const secret = (await listSecrets(everywhere)).find((each) => each.name === name)
-  // The value of a locked secret is lost already.
-  if (secret === undefined || secret.locked) return
   const services = await keptDataWith(client, given)
-  for (const user of secret.used_by.filter(({ kind }) => kind === 'service')) {
-    const found = await unlessMissing(describeService(everywhere, user.name))
-    const document = found?.document as ServiceDocument | undefined
-    if (document === undefined || !usesStorage(document)) continue
-    // The certificate of a route does not reach the tasks, and is renewed by scripts.
-    if (secretsIn(document).some((each) => secretOf(user.name, each) === name))
-      services.push(user.name)
-  }
   if (services.length === 0) return
   throw new CommandError(
     'CONFLICT',
@@ -71,13 +56,24 @@ export async function refuseChangeOverData(
   )
 }
 
-/** The removed services, and the named storage of removed services, that have had a secret. */
-export async function keptDataWith(client: ClusterClient, given: string): Promise<string[]> {
-  const { fullName } = await readNamedStorage(client)
-  const { all, retained } = await readNamedStorage(inAllRoles(client))
-  const hasHad = ({ secrets }: { readonly secrets?: readonly string[] }) =>
-    secrets?.includes(fullName(given))
+/**
+ * The services, removed services and named storage whose data may depend on a secret.
+ * @param removes a removal is refused anyway while the secret is in use
+ */
+export async function keptDataWith(
+  client: ClusterClient,
+  given: string,
+  { removes = false } = {},
+): Promise<string[]> {
+  const name = (await readNamedStorage(client)).fullName(given)
+  const everywhere = inAllRoles(client)
+  const secret = (await listSecrets(everywhere)).find((each) => each.name === name)
+  // The value of a locked secret is lost already.
+  if (secret === undefined || (removes ? secret.used_by.length > 0 : secret.locked)) return []
+  const { all, retained } = await readNamedStorage(everywhere)
+  const hasHad = ({ secrets }: { readonly secrets?: readonly string[] }) => secrets?.includes(name)
   return [
+    ...(secret.data_of ?? []),
     ...new Set(retained.filter(hasHad).map(({ service }) => `the removed service ${service}`)),
     ...all.filter((each) => each.location && hasHad(each)).map(({ name }) => `the storage ${name}`),
   ]

@@ -65,6 +65,22 @@ export async function unusedVolumeWarnings(
   })
 }
 
+/** The instance or named storage that has its present data on a volume, even if no task runs. */
+export async function ownerOfVolume(
+  client: ClusterClient,
+  id: string,
+): Promise<string | undefined> {
+  const anyRole = inAllRoles(client)
+  if (storageOfVolume(id) !== undefined) {
+    const found = (await listNamedStorage(anyRole)).find(({ location }) => location?.volume === id)
+    return found && `the storage ${found.name}`
+  }
+  const [name, index] = instanceOfVolume(id)?.split(' ') ?? []
+  const homes = name === undefined ? [] : await homesOf(anyRole, qualifyName(name, '*'))
+  const isRecorded = homes.some(({ volumes }) => Object.hasOwn(volumes, id))
+  return isRecorded ? `instance ${index} of ${name}` : undefined
+}
+
 function isObsolete(volume: string, homes: readonly WorkHome[]): boolean {
   return homes.some(({ obsolete = [] }) => obsolete.some((id) => volume.startsWith(id)))
 }

@@ -45,6 +45,44 @@ for (const [what, storage, forget] of [
     await w.stop()
   })
 
+for (const [kind, storage] of [
+  ['its own', { data: 10 }],
+  ['named', { data: { name: 'rows', size: 10 } }],
+] as const)
+  for (const [dropped, rest] of [
+    ['the storage', { secrets: { P: 'pw' } }],
+    ['the secret', { storage }],
+  ] as const)
+    test(`a secret stays guarded when a service with ${kind} storage drops ${dropped}`, async () => {
+      const { cluster, w, client } = await start()
+      const apply = async (fields: object) => {
+        const work = { service: { db: { command: 'sleep infinity', ...fields } }, job: {} }
+        await w.call({ type: 'APPLY_WORK', apply_work: { work, leave_storage: true } })
+        await w.world.advance(60_000)
+      }
+      await setSecret(client, 'pw', Buffer.from('one'))
+      await apply({ storage, secrets: { P: 'pw' } })
+      await apply(rest)
+      assert.is((await w.service('db')).version, 2)
+      assert.equal(await keptDataWith(client, 'pw'), ['db'])
+      await cluster.call('REMOVE_SERVICE', {})
+      assert.is((await keptDataWith(client, 'pw')).length, 1)
+      await w.stop()
+    })
+
+test('a secret stays guarded when its service returns without the storage', async () => {
+  const { cluster, w, client } = await start()
+  const db = { command: 'sleep infinity', secrets: { P: 'pw' } }
+  await setSecret(client, 'pw', Buffer.from('one'))
+  await w.apply({ service: { db: { ...db, storage: 10 }, web: db } })
+  await w.reaches('db', 'running')
+  await cluster.call('REMOVE_SERVICE', {})
+  await w.world.advance(30_000)
+  await w.apply({ service: { db } })
+  assert.equal(await keptDataWith(client, 'pw'), ['db'])
+  await w.stop()
+})
+
 for (const [folder, data, forget] of [
   ['data', 10, { FORGET_STORAGE: {} }],
   ['@rows', { name: 'rows', size: 10 }, { FORGET_NAMED_STORAGE: { name: 'rows', keep: true } }],

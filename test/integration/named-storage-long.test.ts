@@ -190,6 +190,10 @@ withImages('it is deleted with its reservation once nothing else mounts it', slo
   const { stderr } = await meseta(['storage', 'rm', 'shop/media', '--yes'], env())
   assert.match(stderr, /in use by service shop\/web, service shop\/plain/)
   for (const name of ['web', 'plain']) await run('service', 'rm', `shop/${name}`)
+  const volume = (await run('volume', 'ls', '-o', 'name')).trim()
+  const asks = async () =>
+    /--yes.* the storage shop\/media/.test((await meseta(['volume', 'rm', volume], env())).stderr)
+  await until(asks, { what: '"volume rm" to ask for --yes', ...slow })
   await run('storage', 'rm', 'shop/media', '--yes')
   await until(() => volumes('shop').length === 0, { what: 'no volume', ...slow })
   assert.is(await run('reservation', 'ls', '-o', 'name'), '')

@@ -59,6 +59,11 @@ test('an instance finds its data after maintenance, and so does wipe', async () 
 
   await run('service', 'rm', 'db')
   await maintain()
+  const volume = (await run('volume', 'ls', '-o', 'name')).trim()
+  assert.match(
+    await run('volume', 'rm', volume).catch(String),
+    `--yes: is required, because ${volume} holds the data of instance 0 of db`,
+  )
   assert.match(await run('service', 'wipe', 'db', '--yes'), 'deleted the data of instance 0')
   const volumes = join(cluster().directory, 'agent-1/volumes/roles/services')
   await until(() => readdirSync(volumes).length === 0, { what: 'the volume to be deleted' })

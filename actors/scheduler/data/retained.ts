@@ -2,7 +2,7 @@
 import { volumeLabelPrefix, type WorkRetainedData } from '../../../protocol/work/index.ts'
 import { defined } from '../../../src/base/defined.ts'
 import { mapValues } from '../../../src/base/map-values.ts'
-import type { ServiceDocument } from '../../../src/workloads/spec.ts'
+import type { ServiceDocument, Template } from '../../../src/workloads/spec.ts'
 import { ownStorage } from '../../../src/workloads/storage.ts'
 import { secretOf, secretsIn, storageOf } from '../../../src/workloads/uses.ts'
 import type { LeftBehind, VolumeBinding, VolumeBindings } from '../core/groups.ts'
@@ -12,18 +12,41 @@ import { namedPrefix } from './mounts.ts'
 import { saveNamed } from './named.ts'
 import { type DataState, storagePrefix } from './state.ts'
 
-/** For each named storage, which any number of services may mount over time. */
+/** For the data of one owner, which any number of services may have had over time. */
 const SECRETS_MAX = 1000
+
+/**
+ * The full names of the secrets on which the data of a service may depend.
+ * @param versions all that it keeps, because a later one may have dropped a secret or the storage
+ */
+export function secretsOfData(
+  { namedStorage }: DataState,
+  {
+    name,
+    homes = {},
+    versions,
+  }: WorkloadRecord & { versions: ReadonlyArray<{ template: Template }> },
+): string[] {
+  const bindings = Object.values(homes)
+  const hasData = (template: Template) =>
+    (bindings.length > 0 && ownStorage(template) !== undefined) ||
+    storageOf(name, template).some(([storage]) => namedStorage.get(storage)?.binding !== undefined)
+  const own = versions.flatMap(({ template }) => (hasData(template) ? secretsIn(template) : []))
+  const inherited = bindings.flatMap(({ secrets = [] }) => secrets)
+  return [...new Set([...inherited, ...own.map((each) => secretOf(name, each))])].slice(
+    -SECRETS_MAX,
+  )
+}
 
 /** Call this before a service is removed. */
 export function retainVolumes(
   state: DataState,
   { name, homes: bindings = {}, folder_digest }: WorkloadRecord,
   document: ServiceDocument,
+  secrets: readonly string[],
   then: () => void,
 ): void {
   const { place, labels: all = {} } = document
-  const secrets = secretsIn(document).map((each) => secretOf(name, each))
   const names = Object.entries(all).filter(([key]) => key.startsWith(volumeLabelPrefix))
   const labels = names.length > 0 && { labels: Object.fromEntries(names) }
   if (Object.keys(bindings).length === 0) then()
@@ -39,10 +62,20 @@ export function retainVolumes(
   }
 }
 
-/** Call this before a service or job is removed. Returns the records that have changed. */
-export function retainNamedStorage(state: DataState, workload: Workload): string[] {
-  const { name: user, folder_digest } = workload.document
-  return [...workload.templates('all')].flatMap((template) => {
+/**
+ * Call this before a service or job is removed. Returns the records that have changed.
+ * @param history the templates of all versions that a service keeps
+ */
+export function retainNamedStorage(
+  state: DataState,
+  workload: Workload,
+  history: readonly Template[],
+): string[] {
+  const user = workload.document.name
+  const active = workload.templates('all')
+  return [...new Set([...history, ...active])].flatMap((template) => {
+    // Storage that only an earlier version has mounted may belong to another project by now.
+    const folder_digest = active.includes(template) ? workload.document.folder_digest : undefined
     // A job is usually a client of the service that owns the data.
     const own = workload.isLasting ? secretsIn(template).map((each) => secretOf(user, each)) : []
     return storageOf(user, template).flatMap(([name]) => {

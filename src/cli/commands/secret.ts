@@ -47,7 +47,7 @@ const set = command({
       'keep every byte, also the newline of a single line; the value may be binary or empty',
     ),
     overwrite: option.flag(
-      'also change a secret that a service with storage uses, or has used before its removal',
+      'also change a secret that a service has had together with data that still exists',
     ),
   },
   async run({ options, operands: [name = ''], terminal }) {
@@ -165,7 +165,7 @@ const rm = clusterCommand({
   shared: { ...roleSetting, ...yesSetting },
   async run({ options, operands, client, terminal }) {
     for (const name of operands) {
-      const kept = (await keptDataWith(client, name)).join(', ')
+      const kept = (await keptDataWith(client, name, { removes: true })).join(', ')
       if (kept !== '') confirmed(options, `the data of ${kept} may depend on the secret ${name}`)
     }
     for (const name of new Set(operands)) {

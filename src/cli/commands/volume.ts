@@ -21,9 +21,10 @@ import {
 } from '../../cluster/reserved.ts'
 import { roleFilter } from '../../cluster/roles.ts'
 import { parseAmount, stripVolume } from '../../resources/index.ts'
-import { serviceReservation } from '../../resources/service-storage.ts'
+import { isStaticServiceVolume, serviceReservation } from '../../resources/service-storage.ts'
 import * as option from '../../settings/option.ts'
-import { yesSetting } from '../../settings/shared-settings.ts'
+import { confirmed, yesSetting } from '../../settings/shared-settings.ts'
+import { ownerOfVolume } from '../../submit/unused-volumes.ts'
 import { amountsText, sizeText } from '../../terminal/amounts.ts'
 import { type Listing, renderListing } from '../../terminal/listing.ts'
 import { clusterCommand, viewCommand } from '../options/cluster-command.ts'
@@ -129,7 +130,7 @@ const rm = clusterCommand({
   operands: '<id...>',
   summary: 'Destroy unused volumes and their data.',
   about:
-    'The data cannot be recovered. The disk space stays reserved for the role. On a terminal, it asks before it acts on a prefix of an id, unless you give --yes.',
+    'The data cannot be recovered. The disk space stays reserved for the role. On a terminal, it asks before it acts on a prefix of an id, unless you give --yes. A volume with the present data of a stopped or removed service, or of named storage, always needs --yes.',
   examples: [
     ['meseta volume rm db', 'by its id'],
     ['meseta volume rm host7/eng/db', 'if several volumes have the same id'],
@@ -138,7 +139,12 @@ const rm = clusterCommand({
   async run({ client, options, operands, terminal }) {
     const candidates = await volumeCandidates(client)
     const caution = { yes: options.yes, terminal }
-    for (const { entry } of await resolveAllToEnd('volume', operands, candidates, caution)) {
+    const meant = await resolveAllToEnd('volume', operands, candidates, caution)
+    for (const { entry } of options.yes ? [] : meant) {
+      const owner = await ownerOf(client, entry)
+      if (owner !== undefined) confirmed(options, `${entry.id} holds the data of ${owner}`)
+    }
+    for (const { entry } of meant) {
       const { agent, id, resource } = entry
       await client.master(DestroyVolumes, {
         destroy_volumes: { agent_id: { value: idOf(agent) }, volumes: [resource] },
@@ -149,6 +155,15 @@ const rm = clusterCommand({
     }
   },
 })
+
+/** Undefined if a framework or a person has made the volume, or its service has gone on with another. */
+async function ownerOf(client: ClusterClient, { id, resource, used }: VolumeEntry) {
+  // The master refuses a volume that a task uses.
+  if (used || !(serviceReservation(resource) || isStaticServiceVolume(resource))) return undefined
+  return ownerOfVolume(client, id).catch(
+    (error) => ignoreRefusal(error) ?? 'a service that may still need it',
+  )
+}
 
 /** An instance has also reserved its CPUs and memory, which nobody expects to stay with the disk space. */
 async function leftoverNote(

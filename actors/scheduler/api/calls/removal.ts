@@ -15,13 +15,13 @@ import { deleteWorkload, untrackTask } from '../../core/tables.ts'
 import type { Workload } from '../../core/workload.ts'
 import { dropUnplacedStorage } from '../../data/named.ts'
 import { recordRemovedTasks } from '../../data/removed-tasks.ts'
-import { retainNamedStorage, retainVolumes } from '../../data/retained.ts'
+import { retainNamedStorage, retainVolumes, secretsOfData } from '../../data/retained.ts'
 import { idleJobs } from '../../jobs/expiry.ts'
 import { isActive } from '../../jobs/job.ts'
 import { JobWorkload, jobOf, jobWorkloads } from '../../jobs/workload.ts'
 import { forgetPlan } from '../../placement/place.ts'
 import { forgetRoute, reassignRoutes } from '../../services/traffic/routing.ts'
-import { serviceOf } from '../../services/workload.ts'
+import { ServiceWorkload, serviceOf } from '../../services/workload.ts'
 import type { SchedulerState } from '../../state.ts'
 import { revertProvisional } from '../../transfers/provisional.ts'
 import type { Handlers } from '../handlers.ts'
@@ -44,7 +44,13 @@ export const removalCalls: Handlers<
     const { whenRecorded, done } = answer.removing(record)
     removeWorkload(state, workload, {
       whenRecorded: (then) =>
-        retainVolumes(state.data, service, service.document, () => whenRecorded(then)),
+        retainVolumes(
+          state.data,
+          service,
+          service.document,
+          secretsOfData(state.data, service),
+          () => whenRecorded(then),
+        ),
       done() {
         const restore = state.data.restores.get(name)
         if (restore) revertProvisional(state.data, restore, () => true, `${name} was removed`)
@@ -132,9 +138,11 @@ function removeWorkload(
     if (!wasIdle || state.dirty.size > 0) scheduleEvaluation(state)
     done()
   }
+  const versions = workload instanceof ServiceWorkload ? workload.document.versions : []
+  const history = versions.map(({ template }) => template)
   const storage = [
     ...recordRemovedTasks(state.data, workload),
-    ...retainNamedStorage(state.data, workload),
+    ...retainNamedStorage(state.data, workload, history),
   ]
   removeRecord(state, record, () => state.workloads.has(record), {
     whenRecorded: (then) => whenRecorded(() => whenSaved(state, [...storage, ...keys], then)),

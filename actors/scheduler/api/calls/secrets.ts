@@ -3,11 +3,13 @@
 import { timingSafeEqual } from 'node:crypto'
 import { roleOfName, shortName } from '../../../../protocol/work/names.ts'
 import { SECRET_BYTES_MAX, type SecretState } from '../../../../protocol/work/secrets.ts'
+import { defined } from '../../../../src/base/defined.ts'
 import { entries } from '../../../../src/runtime/paging/index.ts'
 import { encrypt, referenceProblem } from '../../../../src/security/secrets/index.ts'
 import { ROLE, ROLE_TAKES } from '../../../../src/workloads/task-spec.ts'
 import { conflict, invalid, notFound } from '../../core/reasons.ts'
 import type { Workload } from '../../core/workload.ts'
+import { secretsOfData } from '../../data/retained.ts'
 import {
   removeSecret,
   type StoredSecret,
@@ -27,7 +29,7 @@ import {
   formerValuesAfterChange,
   outdatedServices,
 } from '../../services/updates/secrets.ts'
-import { ServiceWorkload, servicesOf } from '../../services/workload.ts'
+import { ServiceWorkload, servicesOf, serviceWorkloads } from '../../services/workload.ts'
 import { maySee, mayUse } from '../access.ts'
 import type { Caller, Handlers } from '../handlers.ts'
 
@@ -41,8 +43,11 @@ export const secretCalls: Handlers<ServicesState, 'GET_SECRETS' | 'SET_SECRET' |
       const all = [...state.secrets.stored]
         .filter(([name]) => mayUse(caller, name))
         .sort(([a], [b]) => (a < b ? -1 : 1))
-      const describe = ([name, secret]: (typeof all)[number]) =>
-        secretState(state, name, secret, visibleTo(caller, users.get(name)))
+      const owners = dataOwnersBySecret(state, caller)
+      const describe = ([name, secret]: (typeof all)[number]): SecretState => ({
+        ...secretState(state, name, secret, visibleTo(caller, users.get(name))),
+        ...defined({ data_of: owners.get(name)?.map(({ service }) => service) }),
+      })
       answer.listed({ get_secrets: { secrets: entries(all, describe) } })
     },
 
@@ -128,6 +133,15 @@ function isEqual(a: Uint8Array | undefined, b: Uint8Array): boolean {
 
 function visibleTo(caller: Caller | undefined, users: readonly Workload[] = []): Workload[] {
   return users.filter((each) => maySee(caller, each))
+}
+
+function dataOwnersBySecret(state: ServicesState, caller: Caller | undefined) {
+  const pairs = serviceWorkloads(state)
+    .filter((workload) => maySee(caller, workload))
+    .flatMap(({ document }) =>
+      secretsOfData(state.data, document).map((secret) => ({ secret, service: document.name })),
+    )
+  return Map.groupBy(pairs, ({ secret }) => secret)
 }
 
 function secretState(
