@@ -70,18 +70,23 @@ for (const [kind, storage] of [
       await w.stop()
     })
 
-test('a secret stays guarded when its service returns without the storage', async () => {
-  const { cluster, w, client } = await start()
-  const db = { command: 'sleep infinity', secrets: { P: 'pw' } }
-  await setSecret(client, 'pw', Buffer.from('one'))
-  await w.apply({ service: { db: { ...db, storage: 10 }, web: db } })
-  await w.reaches('db', 'running')
-  await cluster.call('REMOVE_SERVICE', {})
-  await w.world.advance(30_000)
-  await w.apply({ service: { db } })
-  assert.equal(await keptDataWith(client, 'pw'), ['db'])
-  await w.stop()
-})
+for (const [dropped, rest] of [
+  ['the storage', { secrets: { P: 'pw' } }],
+  ['the secret', { storage: 10 }],
+] as const)
+  test(`a secret stays guarded when its removed service returns without ${dropped}`, async () => {
+    const { cluster, w, client } = await start()
+    const web = { command: 'sleep infinity', secrets: { P: 'pw' } }
+    await setSecret(client, 'pw', Buffer.from('one'))
+    await w.apply({ service: { db: { ...web, storage: 10 }, web } })
+    await w.reaches('db', 'running')
+    await cluster.call('REMOVE_SERVICE', {})
+    await w.world.advance(30_000)
+    await w.apply({ service: { db: { command: 'sleep infinity', ...rest } } })
+    await w.reaches('db', 'running')
+    assert.equal(await keptDataWith(client, 'pw'), ['db'])
+    await w.stop()
+  })
 
 for (const [folder, data, forget] of [
   ['data', 10, { FORGET_STORAGE: {} }],

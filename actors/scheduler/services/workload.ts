@@ -290,7 +290,10 @@ export class ServiceWorkload implements Workload {
   }
 
   bind(index: number, binding: VolumeBinding, hasOtherData = false): void {
-    this.document.homes = { ...this.document.homes, [index]: binding }
+    const { homes } = this.document
+    // The data still depends on the secrets that a removed service has had with it.
+    const secrets = homes?.[index]?.secrets
+    this.document.homes = { ...homes, [index]: secrets ? { ...binding, secrets } : binding }
     if (hasOtherData) delete this.document.failures[index]
   }
 

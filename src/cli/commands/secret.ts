@@ -46,9 +46,7 @@ const set = command({
     exact: option.flag(
       'keep every byte, also the newline of a single line; the value may be binary or empty',
     ),
-    overwrite: option.flag(
-      'also change a secret that a service has had together with data that still exists',
-    ),
+    overwrite: option.flag('also change a secret on which the data of a service may depend'),
   },
   async run({ options, operands: [name = ''], terminal }) {
     // It is not quoted, because NAME=VALUE is a likely mistake.
