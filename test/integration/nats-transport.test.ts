@@ -27,7 +27,9 @@ async function startServer(options: NatsServerOptions = {}) {
 }
 
 async function connect(url: string, options: Omit<NatsTransportOptions, 'servers'> = {}) {
-  const connection = await natsTransport({ servers: [url], ...options }).connect({ name: 'test' })
+  const connection = await natsTransport({ servers: url.split(','), ...options }).connect({
+    name: 'test',
+  })
   cleanups.push(() => connection.close())
   const statuses: ConnectionStatus[] = []
   connection.onStatus((status) => statuses.push(status))
@@ -139,6 +141,16 @@ test('a busy broker gets more time to greet and to log in than an absent one', a
   ])
   for (const { connection } of await Promise.all(brokers.map(({ address }) => connect(address))))
     assert.is(connection.connected, true)
+})
+
+test('a client leaves a broker that stalls in the login, and waits for the last one', {
+  timeoutMs: 60_000,
+}, async () => {
+  const delaysMs = [8000, 5500]
+  const stall = (admit: () => void) => void setTimeout(admit, delaysMs.shift() ?? 0)
+  const brokers = await Promise.all([0, 1].map(() => fakeBroker((greet) => greet(), stall)))
+  const { connection } = await connect(brokers.map(({ address }) => address).join(','))
+  assert.equal([connection.connected, delaysMs], [true, []])
 })
 
 test('a client remembers an announced broker that its own broker has lost', async () => {

@@ -105,6 +105,8 @@ export interface NatsClientListener {
 
 /** Each may cost the time-out of an attempt while no other broker answers. */
 const formerServersMax = 8
+/** The limit for a first login while other brokers are untried. Its broker may just have been cut off. */
+const hurriedAttemptMs = 5_000
 
 /**
  * The library writes to the socket when the current task ends, or when this many bytes wait. Each write
@@ -127,6 +129,8 @@ export class NatsClient extends ProtocolHandler {
   /** The last attempt to connect. */
   #attempt: BrokerSocket | undefined
   #timeouts: Timeouts
+  /** It leaves a slow broker for one that it has not tried yet. */
+  #isHurried = false
   /** The last broker outside its list that it was moved to. */
   #outsider: Server | undefined
   /** Ends the wait of `moveTo`. */
@@ -160,7 +164,7 @@ export class NatsClient extends ProtocolHandler {
 
   /**
    * Connects, trying each server once.
-   * @param greetingMs replaces the usual time-out until the first success
+   * @param greetingMs replaces the usual time-out until the first success. Each login then gets its whole time
    * @throws the errors of all attempts
    */
   static async open(options: NatsClientOptions, greetingMs?: number): Promise<NatsClient> {
@@ -168,6 +172,7 @@ export class NatsClient extends ProtocolHandler {
     setTransportFactory({ factory: () => new NodeTransport(), dnsResolveFn: nodeResolveHost })
     const client = new NatsClient(options)
     if (greetingMs !== undefined) client.#timeouts = { ...options.timeouts, greetingMs }
+    client.#isHurried = greetingMs === undefined
     const given = [...client.servers.getServers()]
     try {
       await client.dialLoop()
@@ -177,6 +182,7 @@ export class NatsClient extends ProtocolHandler {
       // The one in use is the last, and those that have not failed get their turn first.
       kept.splice(-1, 0, ...lost)
       client.#timeouts = options.timeouts
+      client.#isHurried = false
     } catch (error) {
       const failures = client.failures.length > 0 ? client.failures : [error]
       throw new AggregateError(failures, 'no server took the connection')
@@ -346,7 +352,11 @@ export class NatsClient extends ProtocolHandler {
       if (this.#tried.has(server.listen)) throw this.failures.at(-1)
       this.#tried.add(server.listen)
     }
-    const attempt = new BrokerSocket(this.#socketOptions(server as DialledServer))
+    const hasUntried = this.servers.getServers().some(({ listen }) => !this.#tried.has(listen))
+    const attemptMs = this.#isHurried && hasUntried ? hurriedAttemptMs : this.#timeouts.attemptMs
+    this.options.timeout = attemptMs
+    const timeouts = { ...this.#timeouts, attemptMs }
+    const attempt = new BrokerSocket({ ...this.#socketOptions(server as DialledServer), timeouts })
     this.#attempt = attempt
     try {
       await super.dial(server)
@@ -505,7 +515,6 @@ function libraryOptions(options: NatsClientOptions, inboxes: Inboxes): Connectio
     },
     // The library's own resolver uses only name servers, and ignores /etc/hosts.
     resolve: false,
-    timeout: options.timeouts.attemptMs,
     reconnect: true,
     maxReconnectAttempts: -1,
     pingInterval: options.pingIntervalMs,

@@ -97,7 +97,8 @@ export interface NatsTransportOptions {
   readonly connectTimeoutMs?: number
   /**
    * Maximum duration of one attempt to connect, ms. By default, a server has 2 s to answer and 20 s for
-   * the login. If none answers in time, `connect` waits 10 s for those that accept the connection.
+   * the login, or 5 s while others are untried. If none answers in time, `connect` waits 10 s for those
+   * that accept the connection.
    */
   readonly attemptTimeoutMs?: number
   /**
