@@ -10,8 +10,11 @@ import {
 } from '../../protocol/work/secrets.ts'
 import { CommandError, usage } from '../base/command-error.ts'
 import type { ClusterClient } from '../cluster/connection.ts'
+import type { ServiceDocument } from '../workloads/spec.ts'
+import { usesStorage } from '../workloads/storage.ts'
+import { secretOf, secretsIn } from '../workloads/uses.ts'
 import { localAuthor } from './applying.ts'
-import { callScheduler, inAllRoles } from './client.ts'
+import { callScheduler, describeService, inAllRoles, unlessMissing } from './client.ts'
 import { readNamedStorage } from './storage.ts'
 
 export type SecretChange = Reply<typeof SetSecret>['set_secret']
@@ -73,10 +76,24 @@ export async function keptDataWith(
   const { all, retained } = await readNamedStorage(everywhere)
   const hasHad = ({ secrets }: { readonly secrets?: readonly string[] }) => secrets?.includes(name)
   return [
-    ...(secret.data_of ?? []),
+    ...(secret.data_of ?? (await usersWithStorage(everywhere, secret))),
     ...new Set(retained.filter(hasHad).map(({ service }) => `the removed service ${service}`)),
     ...all.filter((each) => each.location && hasHad(each)).map(({ name }) => `the storage ${name}`),
   ]
+}
+
+/** COMPAT(0.9.0): its scheduler sends no `data_of`. */
+async function usersWithStorage(client: ClusterClient, secret: SecretState): Promise<string[]> {
+  const services: string[] = []
+  for (const { name } of secret.used_by.filter(({ kind }) => kind === 'service')) {
+    const found = await unlessMissing(describeService(client, name))
+    const document = found?.document as ServiceDocument | undefined
+    if (document === undefined || !usesStorage(document)) continue
+    // The certificate of a route does not reach the tasks, and is renewed by scripts.
+    if (secretsIn(document).some((each) => secretOf(name, each) === secret.name))
+      services.push(name)
+  }
+  return services
 }
 
 /**

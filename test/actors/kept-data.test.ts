@@ -88,6 +88,21 @@ for (const [dropped, rest] of [
     await w.stop()
   })
 
+test('a secret is guarded although the scheduler does not say whose data depends on it', async () => {
+  const { w, client } = await start()
+  const web = { command: 'sleep infinity', secrets: { P: 'pw' } }
+  await setSecret(client, 'pw', Buffer.from('one'))
+  await w.apply({ service: { db: { ...web, storage: 10 }, web } })
+  await w.reaches('db', 'running')
+  const send = async (call: object) => {
+    const answer = await client.scheduler.send(call)
+    for (const secret of answer.get_secrets?.secrets ?? []) delete secret.data_of
+    return answer
+  }
+  assert.equal(await keptDataWith({ ...client, scheduler: { send } }, 'pw'), ['db'])
+  await w.stop()
+})
+
 for (const [folder, data, forget] of [
   ['data', 10, { FORGET_STORAGE: {} }],
   ['@rows', { name: 'rows', size: 10 }, { FORGET_NAMED_STORAGE: { name: 'rows', keep: true } }],
